@@ -112,14 +112,14 @@ coverage: install ## The lines and branches that the short selection runs, and t
 	@short=$$($(BIN)/coverage report --format=total) && $(RUN_TESTS) --long --cov --cov-append --cov-report=term:skip-covered && \
 	  echo "Coverage: $$short % by the short selection, $$($(BIN)/coverage report --format=total) % by all tests"
 
-lint: install ## Ruff, mypy strict, the import contracts, and Biome and tsc for JavaScript
+lint: install ## Ruff, mypy strict, the import contracts, Biome and tsc for JavaScript, and StyLua
 	@$(BIN)/ruff check .
 	@$(BIN)/ruff format --check .
 	@$(BIN)/python -m tests.javascript
 	@$(BIN)/mypy
 	@$(BIN)/lint-imports
 
-bench: install ## Measure decoding, signature removal and the board beside their peers
+bench: install ## Measure decoding, signature removal and the job queue beside their peers
 	@for script in bench/bench_decode.py bench/bench_isr.py bench/bench_quicklook.py bench/bench_dispatch.py bench/bench_requests.py; do echo "== $$script"; $(BIN)/python $$script || exit 1; done
 
 chaos: install ## A night of kills, freezes and ordinary trouble (ARGS="--seed 7 --kills 300 --events 100")

@@ -108,15 +108,15 @@ def measure_wavefronts(n_pairs: int) -> None:
 
 def measure_differences(n_exposures: int) -> None:
     """Print how many new sources are detected, how many detections are false, and the errors of positions and fluxes."""
-    from tests.unit.payloads.difference import sky_scene
-    from tests.unit.payloads.difference import test_difference_payload as scene
+    from tests.support.difference import sky_scene
+    from tests.support.difference.difference_payload import FLUX_E, TEMPLATE_INPUTS, make_transients, transient_pixels
 
-    sky, transients = sky_scene.make_stars(seed=FIRST_SEED), scene.make_transients()
+    sky, transients = sky_scene.make_stars(seed=FIRST_SEED), make_transients()
     matches: list[tuple[float, float, float]] = []
     n_new = n_false = 0
     with tempfile.TemporaryDirectory() as name:
         folder = Path(name) / "templates"
-        sky_scene.build(folder, [sky_scene.simulate_frame(sky, exposure) for exposure in scene.TEMPLATE_INPUTS])
+        sky_scene.build(folder, [sky_scene.simulate_frame(sky, exposure) for exposure in TEMPLATE_INPUTS])
         for number, seeing_arcsec in enumerate(np.linspace(0.6, 1.3, n_exposures), FIRST_SEED):
             exposure = sky_scene.Exposure(number, seeing_arcsec=float(seeing_arcsec), new=transients)
             frame = sky_scene.subtract_from(folder, sky_scene.simulate_frame(sky, exposure))
@@ -125,19 +125,19 @@ def measure_differences(n_exposures: int) -> None:
                 continue
             n_new += len(transients)
             x, y, flux_e, error_e = (np.array(table[column]) for column in ("x", "y", "flux_e", "flux_error_e"))
-            true_x, true_y = scene.transient_pixels(exposure)
+            true_x, true_y = transient_pixels(exposure)
             distance_px = np.hypot(true_x[:, None] - x, true_y[:, None] - y)
             is_detected = distance_px.min(axis=1) < MATCH_RADIUS_PX
             nearest = distance_px.argmin(axis=1)[is_detected]
             matches += zip(distance_px.min(axis=1)[is_detected], flux_e[nearest], error_e[nearest], strict=True)
             n_false += len(x) - len(set(nearest.tolist()))
     offset_px, flux_e, error_e = np.transpose(matches)
-    low, high = np.percentile(scene.FLUX_E / error_e, [5, 95])
+    low, high = np.percentile(FLUX_E / error_e, [5, 95])
     print(f"{len(matches)} of {n_new} new sources were detected; {n_false} detections are false")
     print(
         f"S/N {low:.0f} to {high:.0f} (5th to 95th percentile), positions {np.sqrt(np.mean(offset_px**2)):.2f} px rms"
     )
-    print(f"median error of the fluxes: {100 * (np.median(flux_e) / scene.FLUX_E - 1):+.1f} %")
+    print(f"median error of the fluxes: {100 * (np.median(flux_e) / FLUX_E - 1):+.1f} %")
 
 
 def measure_quick_look(n_exposures: int) -> None:
@@ -150,7 +150,7 @@ def measure_quick_look(n_exposures: int) -> None:
 def judge_real_stars(_n_exposures: int) -> None:
     """Print the grades and main causes of real CCDs, by the label that people gave them."""
     from tests.support.real_stars import paste_stars, read_ccds
-    from tests.unit.payloads.verdict.test_real_stars import judge_alone
+    from tests.support.verdict.real_stars import judge_alone
 
     if not os.environ.get("MINI_DONUTS_CHECKOUT"):
         print("The real stars need MINI_DONUTS_CHECKOUT.")

@@ -22,8 +22,8 @@ from lsst.daf.butler import Butler, DatasetRef, MissingCollectionError, MissingD
 from bench.earlier_commit import list_versions
 from replay.simulated.night import NightSimulator, directory_sink
 from replay.simulated.plan import make_plan
-from tests.compatibility.installation import Installation
-from tests.integration.rapid.publish.aos_repository import CHAIN, AosRepository
+from tests.support.installation import Installation
+from tests.support.publish.aos_repository import CHAIN, AosRepository
 
 CORNER_DETECTORS = [191, 192, 195, 196, 199, 200, 203, 204]
 POLL_S = 0.1

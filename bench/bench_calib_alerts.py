@@ -34,7 +34,8 @@ from rapid.stores.results.models import DetectorResult
 from rapid.stores.results.store import ResultsStore, open_results
 from rapid.system.camera import load_and_register_camera
 from rapid.system.settings import make_settings
-from rapid.system.standalone.judge import ResultCallbacks, judge_exposures
+from rapid.system.standalone.judge import judge_exposures
+from rapid.system.standalone.reporting import ResultCallbacks
 from replay.simulated.fits_writer import raw_bytes
 from replay.simulated.night import primary_header
 from replay.simulated.plan import NightPlan

@@ -52,7 +52,7 @@ async def ingest_by_role(root: Path, names: list[str], n_exposures: int, url: st
     raws.mkdir()
     settings = RepositorySettings(str(root / "role"))
     async with AsyncJobQueue(url, "LSSTCam") as job_queue:
-        await job_queue.load()
+        await job_queue.load_lua_functions()
         source = DirectorySource(raws, camera=CAMERA, settle_times=SettleTimes(0.1, 0.3, 1.0))
         writer = ButlerWriter(CAMERA, lambda: open_repository(settings, CAMERA), run=RUN)
         ingester = Ingester(

@@ -15,10 +15,10 @@ from threading import Event as ThreadEvent
 
 from whole_system import follow_events, measure_cpu_s, wait_until_idle
 
+from payloads.verdict.verdict import Verdict
 from rapid.definitions.camera.store import load_camera
 from rapid.job_queue.client import JobQueue
 from rapid.job_queue.models import EventKind
-from rapid.job_queue.verdicts import get_verdict
 from rapid.system.settings import make_settings
 from rapid.system.supervisor import Supervisor
 from replay.simulated.fits_writer import raw_bytes
@@ -67,7 +67,8 @@ def main() -> None:
                         path.rename(folder / "raws" / path.name)
                     begin_ms = job_queue.now_ms()
                     for event in events:
-                        if event.exposure_id == exposure_id and (verdict := get_verdict(event)):
+                        if event.exposure_id == exposure_id and event.kind is EventKind.SUMMARY_READY:
+                            verdict = Verdict.model_validate(event.data["verdict"])
                             delay_s = (event.at_ms - begin_ms) / 1000
                             print(f"{exposure_id}: {delay_s:+.2f} s from the last raw: {verdict.text}", flush=True)
                             if not verdict.is_provisional:

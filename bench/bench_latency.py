@@ -95,7 +95,7 @@ def main() -> None:
         raws = simulate_raws(options.rounds + 3)
         start_delays_ms, gather_delays_ms = [], []
         with JobQueue(server.url, "OneChip") as job_queue, start_roles(server.url, folder) as processes:
-            job_queue.load()
+            job_queue.load_lua_functions()
             waiter = EventWaiter(job_queue)
             for number, (key, data) in enumerate(sorted(raws.items())):
                 staged, target = folder / "aside" / Path(key).name, folder / "raws" / key

@@ -105,7 +105,7 @@ def main() -> None:
         load_and_register_camera(str(folder / "OneCCD.yaml"))
         (backlog_exposure, backlog_raw), (current_exposure, current_raw) = write_two_raws(folder / "raws")
         with JobQueue(server.url, "OneCCD") as job_queue:
-            job_queue.load()
+            job_queue.load_lua_functions()
             job_queue.set_mode(WorkerMode.PREEMPTING)
             waiter = EventWaiter(job_queue)
 

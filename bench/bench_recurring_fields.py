@@ -25,7 +25,7 @@ from rapid.gather.settling.settler import Settler
 from rapid.gather.verdict import add_verdict
 from rapid.stores.products.store import open_products
 from rapid.stores.results.store import ResultsStore, open_results
-from tests.unit.payloads.verdict.test_reference import make_summary_and_result
+from tests.support.verdict.reference import make_summary_and_result
 
 FIRST_DUSK = datetime.fromisoformat("2026-01-01T23:00")
 

@@ -50,7 +50,7 @@ def measure_usage() -> dict[str, Usage]:
     """Return the usage of each role below this process, including its children."""
     usage_by_role: dict[str, Usage] = defaultdict(Usage)
     for parent in psutil.Process().children():
-        command = parent.cmdline()
+        command = " ".join(parent.cmdline()).split()  # A forked role has one title instead of arguments.
         if "rapid" in command:
             role = command[command.index("rapid") + 1]
         elif command and "valkey-server" in command[0]:

@@ -18,8 +18,8 @@ from playwright.sync_api import CDPSession, Page
 
 from rapid.definitions.camera.store import load_camera
 from rapid.job_queue.valkey import EmbeddedValkey
-from tests.integration.rapid.display.stage import DAY_OBS, Stage
 from tests.support.browser import open_browser
+from tests.support.display.stage import DAY_OBS, Stage
 
 SCROLL_SCRIPT = """
 async ([frames, step]) => {

@@ -17,6 +17,7 @@ get the same exposures. With ``--bucket-ms``, the raws are in a bucket with that
 import argparse
 import asyncio
 import os
+import secrets
 import socket
 import sys
 import tempfile
@@ -76,6 +77,7 @@ def measure(
                 source["metrics_port"] = unused.getsockname()[1]
             source["raws"] = stack.enter_context(serve_bucket(folder, bucket_ms / 1000))
             stack.enter_context(mock.patch.dict(os.environ, AWS_ACCESS_KEY_ID="bench", AWS_SECRET_ACCESS_KEY="bench"))  # noqa: S106 - nothing checks it
+        stack.enter_context(mock.patch.dict(os.environ, RAPID_INGEST_SECRET=secrets.token_hex()))
         settings = make_settings(camera=CAMERA_NAME, data=folder / "data", port=0, **source, **timeouts)
         supervisor = Supervisor(settings, n_workers=0, pool_workers={})
         stack.callback(supervisor.stop)

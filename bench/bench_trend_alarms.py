@@ -14,7 +14,9 @@ import sys
 import tempfile
 import time
 from collections import Counter, defaultdict
+from dataclasses import replace
 from datetime import UTC, date, datetime
+from itertools import product
 from pathlib import Path
 
 import numpy as np
@@ -25,6 +27,7 @@ from payloads.trend.decompose import Scale
 from payloads.trend.findings import Kind
 from payloads.trend.models import SeriesArrays, SeriesKey, day_obs_of_ordinal
 from payloads.trend.policy import site_policy
+from rapid.base.runtime.iterables import group_by
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.exposure.ids import day_obs_to_date
 from rapid.stores.results.store import open_results
@@ -33,7 +36,7 @@ from replay.simulated.trends import METRICS, list_channels, simulate
 
 FIRST_DAY = date(2025, 11, 21).toordinal()
 NOW = datetime(2026, 11, 21, tzinfo=UTC)
-PERSISTENT_KINDS = {Kind.STEP, Kind.DRIFT, Kind.GROWTH, Kind.DEAD, Kind.MISSING}
+PERSISTENT_KINDS = {Kind.STEP, Kind.CHANGE, Kind.DRIFT, Kind.GROWTH, Kind.DEAD, Kind.MISSING}
 N_AMPS_LSSTCAM = 3216
 
 
@@ -208,6 +211,41 @@ def report_detections(args, trend_search, channels):
         print("   ", item.state.value, item.text, f"{item.significance:.1f} sigma")
 
 
+def report_short_histories(args, trend_search, channels):
+    """Search 10 to 30 days once, with a step or a drift in a few amplifiers. The last metric has whole counts."""
+    level = replace(next(metric for metric in METRICS if metric.scale is Scale.DIFFERENCE), name="overscan_level_adu")
+    outcomes, false_alarms, n_series = defaultdict(Counter), [], 0
+    for n_days, metric in product((10, 11, 13, 15, 20, 25, 30), (*METRICS[: args.metrics], level)):
+        rng = np.random.default_rng([args.seed + 2, n_days, len(metric.name)])
+        values, noise, t = simulate(metric, n_days, len(channels), rng), metric.noise, np.arange(n_days)
+        if metric is level:  # A jitter of 0.3 counts, and as much from the rounding.
+            values, noise = rng.uniform(900, 1100, len(channels)) + rng.normal(0, 0.3, values.shape), 0.42
+        changed = rng.choice(len(channels), 0 if metric.scale is Scale.COUNT else min(24, len(channels) // 6), False)
+        for index, channel in enumerate(changed):
+            change = 3 * noise * t if index % 3 == 2 else 10 * noise * (t >= rng.integers(3, n_days - 2))
+            values[:, channel] += values[:, channel] * np.expm1(change) if metric.scale is Scale.RATIO else change
+
+        days = np.array([day_obs_of_ordinal(FIRST_DAY + day) for day in t])
+        key = SeriesKey(camera="LSSTCam", metric=metric.name, image_type=metric.image_type, pipeline=metric.image_type)
+        arrays = SeriesArrays(1, key, days * 100_000, days, np.float32(values.round() if metric is level else values))
+        policy = site_policy().find_entry(metric.name, metric.image_type)
+        alarms = trend_search.search_window(arrays, channels, policy, int(days[-1]), NOW)
+        found = group_by((a for a in alarms if a.kind in PERSISTENT_KINDS), lambda alarm: (alarm.detector, alarm.amp))
+        for index, row in enumerate(channels.rows[channel] for channel in changed):
+            label = "drift 3 sigma/day" if index % 3 == 2 else "step 10 sigma"
+            kinds = "+".join(alarm.kind for alarm in found.pop((row.detector, row.amp), ())) or "missed"
+            outcomes[label + (", whole counts" if metric is level else "")][kinds] += 1
+        false_alarms += [alarm for alarms in found.values() for alarm in alarms]
+        n_series += len(channels) - len(changed)
+
+    print("histories of 10 to 30 days:")
+    for label, counts in outcomes.items():
+        print(f"  {label:32} {dict(counts)}")
+    print(f"  false alarms in {n_series} other series: {len(false_alarms)}")
+    for alarm in false_alarms[:20]:
+        print("   ", alarm.text, f"{alarm.significance:.1f} sigma")
+
+
 def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--years", type=int, default=1)
@@ -216,16 +254,18 @@ def main():
     parser.add_argument("--metrics", type=int, default=8)
     parser.add_argument("--seed", type=int, default=6)
     parser.add_argument("--rafts", default="R22,R21,R11,R12,R10")
-    parser.add_argument("--only", choices=["quiet", "truth"])
+    parser.add_argument("--only", choices=["quiet", "truth", "short"])
     args = parser.parse_args()
     channels = list_channels(load_camera("LSSTCam"), rafts=args.rafts.split(","))
     with tempfile.TemporaryDirectory(prefix="rapid-alarms-") as folder:
         results = open_results(f"{folder}/results.sqlite")
         trend_search = TrendSearch(results.engine)
-        if args.only != "truth":
+        if args.only in {None, "quiet"}:
             report_false_alarms(args, trend_search, channels)
-        if args.only != "quiet":
+        if args.only in {None, "truth"}:
             report_detections(args, trend_search, channels)
+        if args.only in {None, "short"}:
+            report_short_histories(args, trend_search, channels)
         results.close()
 
 

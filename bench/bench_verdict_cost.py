@@ -99,8 +99,8 @@ def copy_features(results, days_back: int, seq_nums: range) -> None:
 
 def measure(n_measured: int, *, has_catalogue: bool, profile: cProfile.Profile | None = None) -> dict[str, float]:
     """Return the mean CPU time of a verdict at each stage [ms], with the code that Python imports."""
+    from rapid.judging.verdicts import judge_summary
     from rapid.stores.results.store import open_results
-    from rapid.stores.results.verdicts import judge_summary
 
     times_ms, next_seq_num = {}, 1
     with tempfile.TemporaryDirectory() as folder:

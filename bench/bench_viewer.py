@@ -25,10 +25,10 @@ from sky_raws import make_sky_raw
 
 from rapid.definitions.camera.store import load_camera
 from rapid.job_queue.valkey import EmbeddedValkey
-from tests.integration.rapid.display.real_exposure import RealExposure
-from tests.integration.rapid.display.stage import Stage
-from tests.integration.rapid.display.viewer.page_reading import find_viewer_centre, save_screenshot, wait_until_drawn
 from tests.support.browser import open_browser
+from tests.support.display.real_exposure import RealExposure
+from tests.support.display.stage import Stage
+from tests.support.viewer.page_reading import find_viewer_centre, save_screenshot, wait_until_drawn
 from tests.support.waiting import wait_until
 
 PAN_SCRIPT = """async ([frames, x, y]) => {
@@ -79,7 +79,7 @@ def process_exposure(stage: Stage, folder: Path) -> RealExposure:
         identity_fields = {"detector": ccd.id, "detector_name": ccd.name, "finished_at": stage.now}
         result = results[detector_by_sensor_type[ccd.physical_type]].model_copy(update=identity_fields)
         stage.results.put_result(result)
-        stage.board.complete(stage.take(ccd.id), result.metrics)
+        stage.job_queue.complete(stage.take(ccd.id), result.metrics)
     exposure.gather()
     return exposure
 

@@ -7,6 +7,7 @@ import tarfile
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[1]
+JUDGE_CACHE_VARIABLE = "RAPID_JUDGE_CACHE_MB"
 
 
 def list_versions(commit: str | None, folder: Path) -> dict[str, dict[str, str]]:
@@ -19,6 +20,7 @@ def list_versions(commit: str | None, folder: Path) -> dict[str, dict[str, str]]
             files.extractall(folder / commit, filter="data")
         sources = {commit: folder / commit} | sources
     inherited = {name: value for name, value in os.environ.items() if name != "PYTHONDONTWRITEBYTECODE"}
+    inherited[JUDGE_CACHE_VARIABLE] = "0"  # A second run must not profit from the first.
     paths = list(filter(None, [os.environ.get("PYTHONPATH")]))
     return {
         name: inherited | {"PYTHONPATH": os.pathsep.join([str(source), *paths])} for name, source in sources.items()

@@ -12,8 +12,8 @@ import pytest
 from payloads.combine.payload import BuildConfig, BuildFlat
 from payloads.quality.payload import ImageQuality, QualityConfig
 from replay.simulated.render import ZERO_POINT
-from tests.integration.payloads.truth.observatory import FILTER, N_BIAS, N_DARK, Calibs, Observatory, make_observatory
-from tests.integration.payloads.truth.test_image_quality import SEEN, adaptive_truth, expose, make_catalogue
+from tests.support.truth.image_quality import SEEN, adaptive_truth, expose, make_catalogue
+from tests.support.truth.observatory import FILTER, N_BIAS, N_DARK, Calibs, Observatory, make_observatory
 
 MAX_RESIDUAL_SIGMA = 6.0
 """Residuals beyond this are cosmic rays, and are left out of the mean and the width."""

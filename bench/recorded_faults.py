@@ -13,13 +13,13 @@ from season_recording import read_jobs
 from payloads.focal_plane.statistics import focal_plane_metrics
 from payloads.verdict.baselines import ExposureHistory
 from payloads.verdict.features.extract import extract_features
-from payloads.verdict.features.inputs import DetectorRow
+from payloads.verdict.features.inputs import PlainDetector
 from payloads.verdict.judge import judge_features
 from payloads.verdict.requirements import load_requirements
 from rapid.stores.results.models import DetectorResult, DetectorState, DetectorStatus
 from tests.support.ccd_faults import CHANGES, N_FIRST, Field
 from tests.support.records import make_summary
-from tests.unit.payloads.verdict.lsstcam_rows import CAMERA, INFO, SCIENCE
+from tests.support.verdict.lsstcam_rows import CAMERA, INFO, SCIENCE
 
 VICTIM, PARTNER = 94, 40
 NOISE = 0.01
@@ -57,7 +57,7 @@ def change_result(
     light: float = 1.0,
     stars: float = 1.0,
     **metrics: float | None,
-) -> DetectorRow:
+) -> PlainDetector:
     """Return a noisy copy of a result. The gain scales everything, the light stars and sky, and ``stars`` only these."""
     level = gain * light
     noise = gain * np.sqrt(
@@ -74,7 +74,7 @@ def change_result(
 
     amps = {name: scale(values) for name, values in recorded.amps.items()}
     areas = recorded.areas | {"sky_e": [level * value * rng.normal(1, NOISE / 2) for value in recorded.areas["sky_e"]]}
-    return DetectorRow(detector, scale(recorded.metrics) | metrics, amps, areas)
+    return PlainDetector(detector, scale(recorded.metrics) | metrics, amps, areas)
 
 
 def judge_recorded_night(recording: Path, field: Field) -> Iterator[tuple[str, dict[str, Any]]]:

@@ -24,6 +24,7 @@ from sky_raws import CAMERA_NAME, add_noise
 from slow_bucket import BUCKET, make_notification
 from whole_system import wait_until_idle
 
+from rapid.config import reveal_secret
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.exposure.fits_cards import card
 from rapid.definitions.exposure.naming import raw_key
@@ -202,7 +203,10 @@ class Summit:
         self._has_ended.clear()
         sensors = expected_sensors(exposure, self._recording.camera)
         head = httpx.AsyncClient(
-            base_url=f"http://127.0.0.1:{settings.metrics_port}", trust_env=False, timeout=TIMEOUT_S
+            base_url=f"http://127.0.0.1:{settings.metrics_port}",
+            headers={"Authorization": f"Bearer {reveal_secret(settings.ingest_secret) or 'none'}"},
+            trust_env=False,
+            timeout=TIMEOUT_S,
         )
 
         async def announce(paths: list[Path]) -> None:
@@ -227,7 +231,7 @@ class Summit:
         return {stage: np.subtract(clocks, start).tolist() for stage, clocks in self._timeline.items()}
 
     async def _fail_all(self) -> None:
-        worker, job_queue = WorkerSpec(worker_id="failing", fault=""), self._connect()
+        worker, job_queue = WorkerSpec(worker_id="failing", is_judged=True), self._connect()
         try:
             while True:
                 job = await job_queue.claim(worker, timeout_s=TIMEOUT_S)
@@ -239,8 +243,7 @@ class Summit:
             await job_queue.close()
 
     async def _stand_in(self, number: int, slowdown: float = 1) -> None:
-        fault = "" if self._has_odd_workers else None  # Only a worker that names its fault makes trials, and rests.
-        worker, job_queue = WorkerSpec(worker_id=f"stand-in-{number}", fault=fault), self._connect()
+        worker, job_queue = WorkerSpec(worker_id=f"stand-in-{number}", is_judged=self._has_odd_workers), self._connect()
         try:
             while True:
                 if (job := await job_queue.claim(worker, timeout_s=TIMEOUT_S)) is None:

@@ -14,7 +14,7 @@ from threading import Event as ThreadEvent
 import psutil
 from sky_raws import CAMERA_NAME, SharedPixelRaws
 
-from rapid.board.control.store import ControlStore
+from rapid.coordination.control.store import ControlStore
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.exposure.naming import raw_key
 from rapid.definitions.pipeline.store import default_pipeline_registry

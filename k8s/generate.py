@@ -11,6 +11,7 @@ from typing import Any
 import yaml
 
 from rapid.config import list_variables
+from rapid.system.cluster.upgrade import FORMATS
 from rapid.system.settings import RoleSettings
 
 K8S = Path(__file__).parent
@@ -175,15 +176,22 @@ def make_setting_names() -> str:
     return "".join(f"{name}\n" for name in sorted(names))
 
 
+def make_chart_files() -> dict[Path, str]:
+    """Return what the chart takes from the code."""
+    folder = K8S / "chart" / "files"
+    return {folder / "settings.txt": make_setting_names(), folder / "formats.txt": f"{FORMATS}\n"}
+
+
 def make_files() -> dict[Path, str]:
     """Return the content of all generated files."""
     folders = {"base": make_base()}
     folders |= {f"components/{name}": make_component(name) for name in COMPONENTS}
     folders |= {f"overlays/{name}": make_overlay(name) for name in OVERLAYS}
     texts = {K8S / folder / name: HEADER + text for folder, files in folders.items() for name, text in files.items()}
-    return texts | {K8S / "chart" / "files" / "settings.txt": make_setting_names()}
+    return texts | make_chart_files()
 
 
 if __name__ == "__main__":
-    for path, content in make_files().items():
-        path.write_text(content, encoding="utf-8")
+    for make in (make_chart_files, make_files):  # Helm reads the chart's own files.
+        for path, content in make().items():
+            path.write_text(content, encoding="utf-8")

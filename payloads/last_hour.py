@@ -19,7 +19,7 @@ from payloads.night.exposures import (
     measured_transparency,
 )
 from payloads.night.models import ReportModel
-from payloads.night.totals import DEGRADED_GRADES, Night
+from payloads.night.totals import DEGRADED_GRADES, NightOfExposures
 from payloads.night.wording import format_percent
 from payloads.verdict.verdict import Judgement, LimitedQuantity
 
@@ -93,7 +93,7 @@ def _list_quantities(last: NightExposure, *, has_pixel_scale: bool) -> list[_Qua
 
 
 def _describe_change(
-    quantity: _Quantity, exposures: Sequence[NightExposure], night: Night[NightExposure]
+    quantity: _Quantity, exposures: Sequence[NightExposure], night: NightOfExposures[NightExposure]
 ) -> str | None:
     """Return a sentence if a quantity ends at another level, or if it left its level in a degraded exposure."""
     measured = [(exposure, value) for exposure in exposures if (value := quantity.read(exposure)) is not None]
@@ -119,23 +119,22 @@ def _describe_change(
     return None
 
 
-def _describe_grades(exposures: Sequence[NightExposure], night: Night[NightExposure]) -> str:
+def _describe_grades(exposures: Sequence[NightExposure], night: NightOfExposures[NightExposure]) -> str:
     grades = Counter(night.get_grade(exposure) for exposure in exposures)
     counts = ", ".join(
         f"{grades[grade]} {grade.value.replace('cannot_tell', 'not graded').capitalize()}"
         for grade in Judgement
         if grades[grade]
     )
-    causes = Counter(
-        cause
-        for exposure in exposures
-        if night.get_grade(exposure) in DEGRADED_GRADES and (cause := night.find_main_cause(exposure)).kind
-    )
-    titles = ", ".join(cause.title for cause, _ in causes.most_common(MAX_CAUSES))
+    ranked_causes = []
+    for grade in (Judgement.BAD, Judgement.USABLE):
+        causes = Counter(night.find_main_cause(one) for one in exposures if night.get_grade(one) is grade)
+        ranked_causes += [cause.title for cause, _ in causes.most_common() if cause.kind]
+    titles = ", ".join(list(dict.fromkeys(ranked_causes))[:MAX_CAUSES])
     return f"{counts} ({titles})" if titles else counts or f"{len(exposures)} exposures"
 
 
-def describe_last_hour(night: Night[NightExposure], *, has_pixel_scale: bool = True) -> LastHour | None:
+def describe_last_hour(night: NightOfExposures[NightExposure], *, has_pixel_scale: bool = True) -> LastHour | None:
     """Describe the hour up to the newest exposure of the sky; None if it has fewer than two with a start time.
 
     Exposures that are out of focus on purpose are left out.

@@ -1,14 +1,21 @@
 """Encode greyscale movies as H.264 in MP4, which browsers can play while the file is still loading."""
 
 import io
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from fractions import Fraction
+from itertools import islice
 
 import numpy as np
 from numpy.typing import NDArray
 
 FAST_START = {"movflags": "faststart"}
 """Option that puts the MP4 index at the front. To do so, FFmpeg reads its own output again, through `_OutputReader`."""
+MAX_REORDERED_FRAMES = 2
+"""Number of frames by which x264 may store a frame later than it is shown."""
+
+
+class IncompatibleMoviesError(ValueError):
+    """Movies were encoded with different parameters, so that they cannot be joined."""
 
 
 class _OutputReader(io.RawIOBase):
@@ -55,6 +62,63 @@ def extract_tail(movie: bytes, *, n_frames: int) -> bytes:
             packet.dts = (packet.dts or 0) - start_time
             packet.stream = stream
             target.mux(packet)
+    return file.getvalue()
+
+
+def read_comment(movie: bytes) -> str:
+    """Return the comment in a movie's metadata; empty if it has none, or is damaged."""
+    import av  # as in `encode`
+
+    try:
+        with av.open(io.BytesIO(movie), "r") as source:
+            return source.metadata.get("comment", "")
+    except av.FFmpegError:
+        return ""
+
+
+def find_key_frame(movie: bytes, index: int) -> int:
+    """Return the index of the last key frame up to a given frame."""
+    import av  # as in `encode`
+
+    with av.open(io.BytesIO(movie), "r") as source:
+        packets = enumerate(islice(source.demux(video=0), index + 1))
+        return max((number for number, packet in packets if packet.is_keyframe), default=0)
+
+
+def join(parts: Sequence[tuple[bytes, int]], *, frames_per_s: int, comment: str = "") -> bytes:
+    """Return one movie of the first frames of several, without encoding them again.
+
+    Parameters
+    ----------
+    parts
+        Each movie with its number of frames to take: all of them, or those before a key frame.
+
+    Raises
+    ------
+    IncompatibleMoviesError
+        Raised if the movies differ in their size or their encoder's parameters.
+    """
+    import av  # as in `encode`
+
+    file, n_joined = io.BytesIO(), 0
+    with av.open(file, "w", format="mp4", options=FAST_START, io_open=lambda *_: _OutputReader(file)) as target:
+        target.metadata["comment"] = comment
+        for movie, n_frames in parts:
+            with av.open(io.BytesIO(movie), "r") as source:
+                video = source.streams.video[0]
+                if not n_joined:
+                    stream, parameters = target.add_stream_from_template(video), video.codec_context.extradata
+                    stream.time_base = Fraction(1, frames_per_s)
+                if video.codec_context.extradata != parameters:
+                    raise IncompatibleMoviesError("the movies were encoded differently")
+
+                packets = list(islice(source.demux(video), n_frames))
+                ranks = {pts: rank for rank, pts in enumerate(sorted(packet.pts or 0 for packet in packets))}
+                for index, packet in enumerate(packets):
+                    packet.stream, packet.time_base, packet.duration = stream, Fraction(1, frames_per_s), 1
+                    packet.pts, packet.dts = n_joined + ranks[packet.pts or 0], n_joined + index - MAX_REORDERED_FRAMES
+                    target.mux(packet)
+            n_joined += n_frames
     return file.getvalue()
 
 

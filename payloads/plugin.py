@@ -202,7 +202,7 @@ class Frame:
     mask : ndarray of shape (height, width), int32
         Bits as in `payloads.mask.MASK_PLANES`.
     variance : ndarray of shape (height, width), float32, unit squared
-    counts : ndarray of shape (height, width), int32
+    counts : ndarray of shape (height, width), integer
         When a calib is built: the number of exposures in the mean of each pixel.
     binned : ndarray of shape (height // 8, width // 8), float32
         Mean of 8x8 blocks, for mosaics; in the detector frame.
@@ -233,7 +233,7 @@ class Frame:
     image: NDArray[np.float32] | None = None
     mask: NDArray[np.int32] | None = None
     variance: NDArray[np.float32] | None = None
-    counts: NDArray[np.int32] | None = None
+    counts: NDArray[np.integer[Any]] | None = None
     binned: NDArray[np.float32] | None = None
     blocks: SmallBlocks | None = field(default=None, kw_only=True)
     unit: str = "ADU"
@@ -260,6 +260,8 @@ class Frame:
     """When a calib is built: the exposures of `inputs` that were left out, with the reason."""
     excluded_amps: Mapping[str, str] = field(default_factory=dict)
     """Amplifiers that were excluded during the exposure, with the reason. They are masked and not measured."""
+    has_colour_filters: bool = field(default=False, kw_only=True)
+    """Whether the sensor has Bayer filters, by the header or the pixels. ``isr`` decides it, and makes the sky grey."""
     strips: RowStrips | None = field(default=None, kw_only=True)
     """The detector rows in image, mask and variance if ``isr`` has calibrated only strips of them; None for all."""
     needs_all_rows: bool = field(default=False, kw_only=True)

@@ -2,12 +2,16 @@
 
 import json
 import math
+import re
+import warnings
 from collections.abc import Iterable, Mapping
 from datetime import datetime
+from pathlib import Path
 from typing import Any
 
 import numpy as np
 from astropy.table import MaskedColumn, Table
+from astropy.units import Unit, UnitsWarning
 
 from rapid.definitions.metrics import (
     MetricDescription,
@@ -18,6 +22,48 @@ from rapid.definitions.metrics import (
     unit_to_symbol,
 )
 from rapid.errors import ConfigurationError
+
+_ASCII_SYMBOLS = str.maketrans(
+    {"″": '"', "′": "'", "±": "+/-", "µ": "u", "°": " deg", "−": "-", "–": "-", "⁻": "-", "²": "2", "×": "x", "\n": " "}
+)
+
+
+class WritableTable(Table):  # type: ignore[misc]  # astropy has no types
+    """A table that can also be written as FITS and VOTable, which know no times, and of which FITS knows only ASCII."""
+
+    def write(self, destination: Any, *args: Any, **options: Any) -> Any:
+        """Write it as `astropy.table.Table.write` does. In those two formats, times become text."""
+        suffixes = Path(destination).suffixes if isinstance(destination, str | Path) else []
+        kinds = {options["format"]} if options.get("format") else {suffix[1:].lower() for suffix in suffixes[-2:]}
+        table, is_fits = Table(self, copy=False), bool(kinds & {"fits", "fit", "fts"})
+        if is_fits or any(kind.startswith("vot") or kind == "xml" for kind in kinds):
+            meta = {key.upper()[:8]: value for key, value in self.meta.items() if isinstance(value, int | float | str)}
+            table = Table([_make_portable(column, is_fits=is_fits) for column in self.itercols()], meta=meta)
+            options.setdefault("format", "fits" if is_fits else "votable")
+        return table.write(destination, *args, **options)
+
+
+def _make_portable(column: Any, *, is_fits: bool) -> Any:
+    if not isinstance(column, MaskedColumn):
+        return column
+    values, unit, description = np.asarray(column), column.unit, column.description
+    if values.dtype.kind == "M":
+        values = np.where(column.mask, "", np.datetime_as_string(values))
+    elif is_fits and values.dtype.kind == "U":
+        texts = (text.translate(_ASCII_SYMBOLS).encode("ascii", "backslashreplace") for text in values.tolist())
+        values = np.array(list(texts), dtype="S")
+    elif is_fits and values.dtype.kind == "b" and column.mask.any():
+        values = values.astype(np.int16)  # astropy would write a missing value as true.
+
+    if unit is not None:
+        unit = Unit(re.sub(r"\belectron\b", "count", unit.to_string()), parse_strict="silent")
+        try:
+            with warnings.catch_warnings(action="ignore", category=UnitsWarning):  # A deprecated unit is valid.
+                unit.to_string("fits" if is_fits else "vounit")
+        except ValueError:
+            unit, description = None, f"[{column.unit}]"
+    null = np.iinfo(values.dtype).min if values.dtype.kind == "i" else None
+    return MaskedColumn(values, column.name, mask=column.mask, fill_value=null, unit=unit, description=description)
 
 
 def make_table(rows: list[dict[str, Any]], *, first: Iterable[str], units: Mapping[str, str]) -> Table:
@@ -41,7 +87,7 @@ def table_of_rows(rows: list[dict[str, Any]], first: Iterable[str], metric_descr
         unit = metric_descriptions.describe(name).unit or None
         is_listed = split_metric_name(name)[0] in metric_descriptions.metrics
         columns.append(_column(name, values, unit, is_number=bool(unit or is_listed) and not is_text_metric(name)))
-    return Table(columns, copy=False)
+    return WritableTable(columns, copy=False)
 
 
 def as_frame(table: Table) -> Any:

@@ -11,8 +11,4 @@ if (
 ):
     del sys.path[0]
 
-from rapid.base.runtime.former_names import install as _install_former_names
-
 __version__ = "0.9.0"
-
-_install_former_names()

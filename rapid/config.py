@@ -15,7 +15,7 @@ from pathlib import Path
 from types import UnionType
 from typing import Any, TypeVar, Union, get_args, get_origin
 
-from pydantic import BaseModel, SecretStr, ValidationError, ValidationInfo, field_validator, model_validator
+from pydantic import BaseModel, SecretStr, ValidationError, ValidationInfo, field_validator
 from pydantic.fields import FieldInfo
 from pydantic_core import PydanticUndefined
 from pydantic_settings import BaseSettings, SettingsConfigDict, SettingsError
@@ -44,20 +44,6 @@ PROCESS_WIDE_SETTINGS = {
 }
 """Settings that libraries and child processes read from the environment. `read_config_file` puts them there."""
 
-FORMER_NAMES = {
-    "analysis_s": "analysis_timeout_s",
-    "board_memory_s": "queue_retention_s",
-    "compare_s": "compare_timeout_s",
-    "image_s": "image_timeout_s",
-    "images_kept": "max_cached_images",
-    "lead_ttl_s": "leader_lease_s",
-    "plot_task_s": "plot_timeout_s",
-    "publish_report_s": "publish_report_interval_s",
-    "wavefront_fit_s": "wavefront_budget_s",
-}
-"""The current name of each renamed setting. Both are accepted everywhere; if both are given in the same place (command
-line, environment or file), the current name wins."""
-
 MAX_SECRET_BYTES = 64 * 1024
 """Maximum size of a secret file. A secret is short, so a larger file must be the wrong one."""
 
@@ -66,11 +52,6 @@ class Settings(BaseSettings):
     """Base class of every role's settings."""
 
     model_config = SettingsConfigDict(env_prefix=PREFIX, extra="forbid", frozen=True, case_sensitive=False)
-
-    @model_validator(mode="before")
-    @classmethod
-    def _accept_former_names(cls, values: Any) -> Any:
-        return _replace_former_names(cls, values) if isinstance(values, dict) else values
 
     @field_validator("*", mode="before")
     @classmethod
@@ -148,16 +129,13 @@ def load_settings(
     variables = os.environ if environment is None else environment
     if file is None and variables.get(CONFIG_VARIABLE):
         file = Path(expand_home(variables[CONFIG_VARIABLE]))
-    file_values_as_written = read_config_file(file, settings_class) if file is not None else {}
-    values = _replace_former_names(settings_class, file_values_as_written)
+    values = read_config_file(file, settings_class) if file is not None else {}
     _refuse_unknown_settings(settings_class, values, file)
     file_values = dict(values)
     values.update(_read_secret_files(settings_class, variables))
     names_set_in_environment = {name for name in values if variables.get(_variable_name(name)) is not None}
     values = drop_keys(values, names_set_in_environment)
-    values.update(_read_former_variables(settings_class, variables))
-    command_line_values = drop_none(overrides or {})
-    values.update(_replace_former_names(settings_class, command_line_values))
+    values.update(drop_none(overrides or {}))
     _refuse_unknown_settings(settings_class, values, None)
     try:
         settings = settings_class(**values)
@@ -166,8 +144,7 @@ def load_settings(
             remember_setting(str(detail["loc"][-1:]), detail["input"])
         field, reason = locate_first_error(error)
         if field in file_values.keys() & values.keys() and values[field] is file_values[field]:
-            key = next(name for name in (field, *_list_former_names(field)) if name in file_values_as_written)
-            reason += f" ({_describe_location(key, file)})"
+            reason += f" ({_describe_location(field, file)})"
         raise ConfigurationError(field or "settings", reason) from None  # the cause would show the values
     except SettingsError as error:
         # pydantic-settings names a field with invalid JSON only in the text of its message.
@@ -210,12 +187,11 @@ def describe_settings(settings_class: type[BaseSettings]) -> list[SettingDescrip
 
 
 def list_variables(*settings_classes: type[BaseSettings]) -> set[str]:
-    """Return all environment variables that name a setting, also the former names and those of files."""
+    """Return all environment variables that name a setting, also those of secret files."""
     valid_names = {CONFIG_VARIABLE, *map(_variable_name, PROCESS_WIDE_SETTINGS)}
     for settings_class in settings_classes:
         for name in settings_class.model_fields:
-            for spelling in (name, *_list_former_names(name)):
-                valid_names |= {_variable_name(spelling), f"{_variable_name(spelling)}_FILE"}
+            valid_names |= {_variable_name(name), f"{_variable_name(name)}_FILE"}
     return valid_names
 
 
@@ -228,29 +204,6 @@ def unknown_variables(*settings_classes: type[BaseSettings], environment: Mappin
 
 def _variable_name(name: str) -> str:
     return f"{PREFIX}{name.upper()}"
-
-
-def _list_former_names(name: str) -> list[str]:
-    return [former_name for former_name, current_name in FORMER_NAMES.items() if current_name == name]
-
-
-def _replace_former_names(settings_class: type[BaseSettings], values: Mapping[str, Any]) -> dict[str, Any]:
-    """Return the values with former names replaced by the current ones."""
-    former_names = {name for name in values if FORMER_NAMES.get(name) in settings_class.model_fields}
-    renamed = {FORMER_NAMES[name]: values[name] for name in former_names}
-    return renamed | drop_keys(values, former_names)
-
-
-def _read_former_variables(settings_class: type[BaseSettings], variables: Mapping[str, str]) -> dict[str, str]:
-    """Return the settings that the environment has only under a former name. pydantic reads the current names."""
-    variables = {name.upper(): value for name, value in variables.items()}  # pydantic ignores the case too
-    return {
-        current_name: variables[_variable_name(former_name)]
-        for former_name, current_name in FORMER_NAMES.items()
-        if current_name in settings_class.model_fields
-        and _variable_name(former_name) in variables
-        and _variable_name(current_name) not in variables
-    }
 
 
 def _describe_field(name: str, field: FieldInfo) -> SettingDescription:
@@ -273,7 +226,7 @@ def read_config_file(file: Path, settings_class: Any = Any) -> dict[str, Any]:
         raise ConfigurationError(str(file), f"is not loaded, because {reason}")
     if is_found and not read_text(file).strip():
         return {}
-    document = read_yaml(file, model=settings_class, is_secret=True)
+    document = read_yaml(file, model=settings_class, kind="settings", is_secret=True)
     if document is None:
         return {}
     if not isinstance(document, dict):
@@ -294,22 +247,24 @@ def read_config_file(file: Path, settings_class: Any = Any) -> dict[str, Any]:
 def find_origins(settings_class: type[BaseSettings]) -> dict[str, str]:
     """Return, for each setting that is not at its default, the variable or the line of the settings file that sets it."""
     file = Path(expand_home(name)) if (name := os.environ.get(CONFIG_VARIABLE)) else None
-    document = read_yaml(file, is_secret=True) if file is not None and read_text(file).strip() else None
+    document = (
+        read_yaml(file, kind="settings", is_secret=True) if file is not None and read_text(file).strip() else None
+    )
     written = document if isinstance(document, dict) else {}
     variables = {name.upper(): value for name, value in os.environ.items()}
     origins = {}
     for name in (*PROCESS_WIDE_SETTINGS, *settings_class.model_fields):
-        spellings = (name, *_list_former_names(name))
-        given = [variable for variable in map(_variable_name, spellings) if variable in variables]
-        given += [variable for each in spellings if variables.get(variable := f"{_variable_name(each)}_FILE")]
+        variable = _variable_name(name)
+        given = [variable] if variable in variables else []
+        given += [f"{variable}_FILE"] if variables.get(f"{variable}_FILE") else []
         if name in PROCESS_WIDE_SETTINGS and written.get(name) and given:  # `read_config_file` may have put it there
             paths = written[name] if isinstance(written[name], list) else [written[name]]
             if variables[given[0]] == os.pathsep.join(expand_home(str(path)) for path in paths):
                 given = []
         if given:
             origins[name] = f"the environment ({given[0]})"
-        elif key := next((spelling for spelling in spellings if spelling in written), None):
-            origins[name] = _describe_location(key, file)
+        elif name in written:
+            origins[name] = _describe_location(name, file)
     return origins
 
 
@@ -327,8 +282,7 @@ def _describe_location(name: str, file: Path | None) -> str:
 def _read_secret_files(settings_class: type[BaseSettings], variables: Mapping[str, str]) -> dict[str, str]:
     values: dict[str, str] = {}
     for name in settings_class.model_fields:
-        paths = (variables.get(f"{_variable_name(spelling)}_FILE") for spelling in (name, *_list_former_names(name)))
-        path = next(filter(None, paths), None)
+        path = variables.get(f"{_variable_name(name)}_FILE")
         if not path:
             continue
         values[name] = read_text(Path(expand_home(path)), field=name, max_bytes=MAX_SECRET_BYTES).strip()

@@ -33,7 +33,6 @@ __all__ = [
     "EmptyRawError",
     "FieldError",
     "HeaderError",
-    "LeaseLostError",
     "NotFitsError",
     "NotFoundError",
     "PayloadError",
@@ -43,7 +42,6 @@ __all__ = [
     "RawError",
     "RefusedError",
     "Retry",
-    "SharedBeginError",
     "SmallerCopyError",
     "StackedImageError",
     "StoreError",
@@ -244,8 +242,18 @@ class StackedImageError(RawError):
     code = "raw_stack"
 
 
+class UnsupportedFormatError(RawError):
+    """A file is named like a camera's image in a format that is not read."""
+
+    code = "raw_unsupported_format"
+
+    def __init__(self, path: str) -> None:
+        super().__init__(f"files that end in .{path.rpartition('.')[2].lower()} are not read; save FITS or XISF")
+
+
 NOT_A_RAW_CODES = frozenset(
-    {WrongCameraError.code, ProcessedCopyError.code, SmallerCopyError.code, StackedImageError.code}
+    error.code
+    for error in (WrongCameraError, ProcessedCopyError, SmallerCopyError, StackedImageError, UnsupportedFormatError)
 )
 """Codes of files that are intact but are not raws of the camera. They are listed as quarantined, but are not errors."""
 

@@ -31,8 +31,8 @@ from payloads.verdict.verdict import Judgement, Verdict, capitalise
 from rapid.base.runtime.numbers import is_number
 from rapid.base.text.plain_text import get_raw_stdout
 from rapid.base.text.plurals import pluralize
-from rapid.board.control.store import ControlStore
 from rapid.config import reveal_secret
+from rapid.coordination.control.store import ControlStore
 from rapid.definitions.camera.purposes import Purpose
 from rapid.definitions.exposure.models import ImageType
 from rapid.definitions.exposure.purpose import find_purpose, find_series
@@ -183,7 +183,7 @@ class Demo:
         corrects the focus.
     """
 
-    _board: JobQueue
+    _job_queue: JobQueue
     _results: ResultsStore
 
     def __init__(
@@ -302,7 +302,7 @@ class Demo:
         """Show the job queue's next events and the progress; return whether there were events."""
         events = []
         with contextlib.suppress(StoreError):
-            for event in (events := self._board.events(self._last_event_id, timeout_s=timeout_s)):
+            for event in (events := self._job_queue.events(self._last_event_id, timeout_s=timeout_s)):
                 self._last_event_id = event.event_id
                 self.progress.add_event(event)
             self._print_new_verdicts()
@@ -338,7 +338,7 @@ class Demo:
     def _play(self) -> bool:
         """Play the night, and end it as an observer does; return whether everything was processed."""
         # The simulated camera waits for the system, so turn off load shedding, which would skip CCDs.
-        control = ControlStore(self._board.connection, self.simulator.camera, default_pipeline_registry())
+        control = ControlStore(self._job_queue.connection, self.simulator.camera, default_pipeline_registry())
         control.change({"shedding": {"enabled": False}}, by="demo", door="cli", reason="The demo processes every CCD.")
         self._url = self.supervisor.wait_for_display(threading.Event())
         self.console.print(f"\nOpen the display: {self._page_url()}\n", style="bold", soft_wrap=True)
@@ -376,7 +376,7 @@ class Demo:
             for signal_number in (signal.SIGINT, signal.SIGTERM):
                 signal.signal(signal_number, _interrupt_once)
             self.supervisor.start()
-            self._board = stack.enter_context(JobQueue(self.supervisor.redis_url, camera))
+            self._job_queue = stack.enter_context(JobQueue(self.supervisor.redis_url, camera))
             self._results = stack.enter_context(open_results(self.settings.results))
             running = {"camera": camera, "raws": self.settings.raws, "redis_url": self.supervisor.redis_url}
             stack.enter_context(write_running_settings(self.settings.data, running))

@@ -51,8 +51,6 @@ MARKER_DEFAULTS: dict[str, Any] = {
     "strict": True,
 }
 """Options of the marker, with their defaults."""
-OPTIONS = MARKER_DEFAULTS
-"""The former name of `MARKER_DEFAULTS`."""
 
 ACCEPT_OPTION = "--rapid-accept"
 REPORT_FILE = "report.html"
@@ -204,9 +202,6 @@ class PlayedNight:
         """Return a one-line description of the failed jobs."""
         messages = sorted({f"{row['code']}: {row['message']}" for row in self.failures})
         return "; ".join(messages[:3]) or "nothing"
-
-    why = describe_failures
-    """The former name of `describe_failures`."""
 
 
 @pytest.fixture

@@ -13,10 +13,11 @@ import pytest
 import structlog
 from hypothesis import HealthCheck, settings
 
+from rapid.base.runtime.clock import CLOCK
 from rapid.base.runtime.offline import keep_astropy_offline
 from rapid.base.runtime.progress import list_progress
 from rapid.redaction import forget_secrets
-from tests.support.environment import PLOTS_VARIABLE
+from tests.support.environment import JUDGE_CACHE_VARIABLE, PLOTS_VARIABLE
 from tests.support.fork_server import ForkedProcess, start_roles_with
 from tests.support.leftovers import stop_leftovers
 from tests.support.new_stores import copied_stores
@@ -32,6 +33,7 @@ def pytest_configure(config: pytest.Config) -> None:
     keep_astropy_offline()
     # Plots cost more than all other work on a small camera's raws.
     os.environ[PLOTS_VARIABLE] = "false"
+    os.environ[JUDGE_CACHE_VARIABLE] = "0"
     # A shell makes its background jobs ignore SIGINT, and the roles that tests stop with it would inherit that.
     if signal.getsignal(signal.SIGINT) is signal.SIG_IGN:
         signal.signal(signal.SIGINT, signal.default_int_handler)
@@ -116,3 +118,10 @@ def cold_start(_forked_roles: None) -> Iterator[None]:
     """Start the roles of supervisors, and the children of roles, as in production: each with a new interpreter."""
     with start_roles_with(subprocess.Popen):
         yield
+
+
+@pytest.fixture(autouse=True)
+def own_clock() -> Iterator[None]:
+    """Forget the clock of a test's Redis, which may have been shifted."""
+    yield
+    CLOCK.offset_s = 0.0

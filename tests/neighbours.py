@@ -14,7 +14,7 @@ from tests.run_all import ROOT, has_postgres, install_from_debian
 NEIGHBOURS = SOURCES | {"EXTERNALSCRIPTS": ("lsst-ts/ts_externalscripts", "34c0557")}
 CLONE_TIMEOUT_S = 900.0
 TESTS = (
-    "tests/integration/rapid/board/control/test_neighbour_logins.py",
+    "tests/integration/rapid/coordination/control/test_neighbour_logins.py",
     "tests/integration/rapid/head/requests/test_real_ocps.py",
     "tests/integration/rapid/publish/test_pointing_offsets.py",
     "tests/integration/rapid/publish/test_real_consdb.py",

@@ -75,6 +75,7 @@ def install_servers() -> None:
         "astrometry.net astrometry-data-tycho2-10-19": shutil.which("solve-field"),
         "indi-bin iproute2 curl jq": all(map(shutil.which, ("indiserver", "ip", "curl", "jq"))),
         "source-extractor astap-cli": shutil.which("source-extractor") and shutil.which("astap_cli"),
+        "lua-check": shutil.which("luacheck"),
         "bindfs": shutil.which("bindfs"),
         "siril": shutil.which("siril-cli"),
         "postgresql": has_postgres(),

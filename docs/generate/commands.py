@@ -1,4 +1,4 @@
-"""List the commands of ``rapid`` with their arguments and options. Hidden former spellings are left out.
+"""List the commands of ``rapid`` with their arguments and options.
 
 The text is made from the declarations of the parameters, because each version of Typer formats its help differently.
 """

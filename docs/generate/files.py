@@ -14,7 +14,7 @@ from payloads.lsst_pipeline.butler_payload import ButlerPipeline
 from payloads.lsst_pipeline.payload import LsstPipeline
 from rapid.alerts.receivers import Receiver
 from rapid.alerts.rules import AlertRule
-from rapid.board.control.models import ControlState
+from rapid.coordination.control.models import ControlState
 from rapid.definitions.pipeline.models import Pipeline, Rule, ValueCondition
 from rapid.ingest.files import FileRule
 from rapid.outside.kafka.models import KafkaConfig

@@ -26,8 +26,34 @@ PACKAGES = ("rapid", "payloads", "replay")
 LIST_SECTIONS = {"Parameters", "Other Parameters", "Attributes", "Returns", "Yields", "Raises"}
 """The sections of a docstring that consist of names with indented descriptions."""
 
-INTERNAL_MEMBERS = {"has_added_fields"}
-"""Members that public classes inherit, but that serve only the code that stores them."""
+LISTED_MEMBERS = {
+    "ResultsStore": {
+        "close",
+        "nights",
+        "exposures_of_night",
+        "summaries",
+        "summary_versions",
+        "latest_summary",
+        "results",
+        "results_of",
+        "read_metric",
+        "calibs",
+        "calib",
+        "calib_events",
+        "failures",
+        "quarantined",
+    },
+    "TrendStore": {"update", "keys", "metrics", "history", "series_values"},
+    "Receiver": {"send", "send_report", "secrets"},
+    "Pipeline": set(),
+    "Verdict": {"text", "word", "description", "main_cause", "actions", "unchecked", "is_provisional"},
+    "ExposureSummary": {"finished", "not_arrived", "is_build", "is_in_progress", "is_sky", "purpose", "metadata"},
+    "CalibRecord": {"status", "is_valid_at"},
+}
+"""The methods and properties that users call, for the classes whose other members serve the roles."""
+
+INTERNAL_MEMBERS = {"to_stored", "job_kind", "is_look_up", "is_anonymous_guider", "list_exposure_values"}
+"""Members of any other class that serve only the roles."""
 
 MAX_LINE_LENGTH = 100
 
@@ -126,8 +152,14 @@ def _describe_class(name: str, cls: type) -> Iterator[str]:
         yield format_block("class " + _format_signature(name, cls.__init__, methods["__init__"]), "python")
     yield from _format_docstring(ast.get_docstring(nodes[cls]))
     yield _format_fields(cls, annotations)
+    if unknown := LISTED_MEMBERS.get(name, set()) - methods.keys():
+        raise LookupError(f"{name} has no members {sorted(unknown)}")
     for method, node in methods.items():
-        if method.startswith(("_", "model_")) or method in INTERNAL_MEMBERS:
+        if (
+            method.startswith(("_", "model_"))
+            or method in INTERNAL_MEMBERS
+            or method not in LISTED_MEMBERS.get(name, methods)
+        ):
             continue
         member = inspect.getattr_static(cls, method)
         yield f"#### `{name}.{method}`"

@@ -16,8 +16,8 @@ HERE = Path(__file__).parent
 sys.path.insert(0, str(HERE.parents[1]))
 
 from tests.support.browser import open_browser  # noqa: E402 - found by the line above
-from tests.system.docs.newcomer import Newcomer  # noqa: E402 - found by the line above
-from tests.system.docs.tutorials import TUTORIALS  # noqa: E402 - found by the line above
+from tests.support.manual.newcomer import Newcomer  # noqa: E402 - found by the line above
+from tests.support.manual.tutorials import TUTORIALS  # noqa: E402 - found by the line above
 
 FRAMES = {8: "clear", 12: "cloud", 14: "tracking failure", 15: "bad seeing"}
 """The practice frames that the first tutorial shows, by sequence number."""

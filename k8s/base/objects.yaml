@@ -78,6 +78,17 @@ spec:
 ---
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
+metadata: {name: rapid-upgrade}
+spec:
+  podSelector:
+    matchLabels: {app.kubernetes.io/component: head}
+  policyTypes: [Egress]
+  egress:
+  - ports:
+    - {protocol: TCP, port: 6443}
+---
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
 metadata: {name: rapid-notifications}
 spec:
   podSelector:
@@ -207,6 +218,27 @@ spec:
   resources:
     requests: {storage: 500Gi}
 ---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: Role
+metadata: {name: rapid-upgrade}
+rules:
+- apiGroups: ['']
+  resources: [pods]
+  verbs: [list, watch, deletecollection]
+- apiGroups: [apps]
+  resources: [statefulsets, deployments]
+  verbs: [list]
+- apiGroups: [apps]
+  resources: [replicasets]
+  verbs: [deletecollection]
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: RoleBinding
+metadata: {name: rapid-upgrade}
+roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: rapid-upgrade}
+subjects:
+- {kind: ServiceAccount, name: rapid-head}
+---
 apiVersion: v1
 kind: Service
 metadata:
@@ -272,7 +304,8 @@ spec:
     matchLabels: {app.kubernetes.io/component: display}
   template:
     metadata:
-      labels: {app.kubernetes.io/name: rapid, app.kubernetes.io/part-of: rapid, app.kubernetes.io/component: display}
+      labels: {app.kubernetes.io/name: rapid, app.kubernetes.io/part-of: rapid, app.kubernetes.io/component: display,
+        rapid/formats: 0016-2}
       annotations: {prometheus.io/scrape: 'true'}
     spec:
       serviceAccountName: rapid-display
@@ -325,6 +358,9 @@ spec:
         - name: RAPID_NAME
           valueFrom:
             fieldRef: {fieldPath: metadata.name}
+        - name: RAPID_NODE
+          valueFrom:
+            fieldRef: {fieldPath: spec.nodeName}
         - {name: RAPID_REDIS_URL_FILE, value: /run/rapid/redis/url}
         - {name: RAPID_CAMERA_PATH, value: /site/cameras}
         - {name: RAPID_PIPELINE_PATH, value: /site/pipelines}
@@ -405,7 +441,7 @@ spec:
     matchLabels: {app.kubernetes.io/component: gather}
   template:
     metadata:
-      labels: {app.kubernetes.io/name: rapid, app.kubernetes.io/part-of: rapid, app.kubernetes.io/component: gather}
+      labels: {app.kubernetes.io/name: rapid, app.kubernetes.io/part-of: rapid, app.kubernetes.io/component: gather, rapid/formats: 0016-2}
       annotations: {prometheus.io/scrape: 'true'}
     spec:
       serviceAccountName: rapid-gather
@@ -458,6 +494,9 @@ spec:
         - name: RAPID_NAME
           valueFrom:
             fieldRef: {fieldPath: metadata.name}
+        - name: RAPID_NODE
+          valueFrom:
+            fieldRef: {fieldPath: spec.nodeName}
         - {name: RAPID_REDIS_URL_FILE, value: /run/rapid/redis/url}
         - {name: RAPID_CAMERA_PATH, value: /site/cameras}
         - {name: RAPID_PIPELINE_PATH, value: /site/pipelines}
@@ -531,7 +570,7 @@ spec:
     matchLabels: {app.kubernetes.io/component: head}
   template:
     metadata:
-      labels: {app.kubernetes.io/name: rapid, app.kubernetes.io/part-of: rapid, app.kubernetes.io/component: head}
+      labels: {app.kubernetes.io/name: rapid, app.kubernetes.io/part-of: rapid, app.kubernetes.io/component: head, rapid/formats: 0016-2}
       annotations: {prometheus.io/scrape: 'true'}
     spec:
       serviceAccountName: rapid-head
@@ -557,6 +596,35 @@ spec:
           matchLabels: {app.kubernetes.io/part-of: rapid}
         matchLabelKeys: [app.kubernetes.io/component, rapid/group, pod-template-hash]
       initContainers:
+      - name: migrate
+        image: ghcr.io/rapid-analysis/rapid:0.9.0
+        imagePullPolicy: IfNotPresent
+        args: [migrate, --stop-pods]
+        envFrom:
+        - configMapRef: {name: rapid-settings}
+        env:
+        - {name: RAPID_REDIS_URL_FILE, value: /run/rapid/redis/url}
+        - {name: RAPID_RESULTS_URL_FILE, value: /run/rapid/results/url}
+        - {name: RAPID_CAMERA_PATH, value: /site/cameras}
+        - {name: RAPID_PIPELINE_PATH, value: /site/pipelines}
+        resources:
+          limits: {cpu: '2', ephemeral-storage: 1Gi, memory: 1Gi}
+          requests: {cpu: 250m, ephemeral-storage: 100Mi, memory: 384Mi}
+        securityContext:
+          allowPrivilegeEscalation: false
+          readOnlyRootFilesystem: true
+          runAsNonRoot: true
+          capabilities:
+            drop: [ALL]
+        volumeMounts:
+        - {name: api-token, mountPath: /var/run/secrets/kubernetes.io/serviceaccount, readOnly: true}
+        - {name: redis-url, mountPath: /run/rapid/redis, readOnly: true}
+        - {name: results-url, mountPath: /run/rapid/results, readOnly: true}
+        - {name: scratch, mountPath: /scratch}
+        - {name: tmp, mountPath: /tmp}
+        - {name: cache, mountPath: /cache}
+        - {name: cameras, mountPath: /site/cameras, readOnly: true}
+        - {name: pipelines, mountPath: /site/pipelines, readOnly: true}
       - name: kernels
         image: ghcr.io/rapid-analysis/rapid:0.9.0
         command: [cp, -a, /opt/rapid/kernels, /cache/numba]
@@ -584,6 +652,9 @@ spec:
         - name: RAPID_NAME
           valueFrom:
             fieldRef: {fieldPath: metadata.name}
+        - name: RAPID_NODE
+          valueFrom:
+            fieldRef: {fieldPath: spec.nodeName}
         - {name: RAPID_REDIS_URL_FILE, value: /run/rapid/redis/url}
         - {name: RAPID_CAMERA_PATH, value: /site/cameras}
         - {name: RAPID_PIPELINE_PATH, value: /site/pipelines}
@@ -648,6 +719,18 @@ spec:
         emptyDir: {sizeLimit: 500Mi}
       - name: limits
         configMap: {name: rapid-limits, optional: true}
+      - name: api-token
+        projected:
+          sources:
+          - serviceAccountToken: {path: token}
+          - configMap:
+              name: kube-root-ca.crt
+              items:
+              - {key: ca.crt, path: ca.crt}
+          - downwardAPI:
+              items:
+              - path: namespace
+                fieldRef: {fieldPath: metadata.namespace}
       - name: alerts
         secret: {secretName: rapid-alerts, optional: true}
 ---
@@ -663,7 +746,8 @@ spec:
     matchLabels: {app.kubernetes.io/component: publish}
   template:
     metadata:
-      labels: {app.kubernetes.io/name: rapid, app.kubernetes.io/part-of: rapid, app.kubernetes.io/component: publish}
+      labels: {app.kubernetes.io/name: rapid, app.kubernetes.io/part-of: rapid, app.kubernetes.io/component: publish,
+        rapid/formats: 0016-2}
       annotations: {prometheus.io/scrape: 'true'}
     spec:
       serviceAccountName: rapid-publish
@@ -716,6 +800,9 @@ spec:
         - name: RAPID_NAME
           valueFrom:
             fieldRef: {fieldPath: metadata.name}
+        - name: RAPID_NODE
+          valueFrom:
+            fieldRef: {fieldPath: spec.nodeName}
         - {name: RAPID_REDIS_URL_FILE, value: /run/rapid/redis/url}
         - {name: RAPID_CAMERA_PATH, value: /site/cameras}
         - {name: RAPID_PIPELINE_PATH, value: /site/pipelines}
@@ -800,7 +887,8 @@ spec:
     matchLabels: {app.kubernetes.io/component: worker, rapid/group: backlog}
   template:
     metadata:
-      labels: {app.kubernetes.io/name: rapid, app.kubernetes.io/part-of: rapid, app.kubernetes.io/component: worker, rapid/group: backlog}
+      labels: {app.kubernetes.io/name: rapid, app.kubernetes.io/part-of: rapid, app.kubernetes.io/component: worker, rapid/formats: 0016-2,
+        rapid/group: backlog}
       annotations: {prometheus.io/scrape: 'true'}
     spec:
       serviceAccountName: rapid-worker
@@ -853,6 +941,9 @@ spec:
         - name: RAPID_NAME
           valueFrom:
             fieldRef: {fieldPath: metadata.name}
+        - name: RAPID_NODE
+          valueFrom:
+            fieldRef: {fieldPath: spec.nodeName}
         - {name: RAPID_REDIS_URL_FILE, value: /run/rapid/redis/url}
         - {name: RAPID_CAMERA_PATH, value: /site/cameras}
         - {name: RAPID_PIPELINE_PATH, value: /site/pipelines}
@@ -940,7 +1031,8 @@ spec:
     matchLabels: {app.kubernetes.io/component: worker, rapid/group: science}
   template:
     metadata:
-      labels: {app.kubernetes.io/name: rapid, app.kubernetes.io/part-of: rapid, app.kubernetes.io/component: worker, rapid/group: science}
+      labels: {app.kubernetes.io/name: rapid, app.kubernetes.io/part-of: rapid, app.kubernetes.io/component: worker, rapid/formats: 0016-2,
+        rapid/group: science}
       annotations: {prometheus.io/scrape: 'true'}
     spec:
       serviceAccountName: rapid-worker
@@ -993,6 +1085,9 @@ spec:
         - name: RAPID_NAME
           valueFrom:
             fieldRef: {fieldPath: metadata.name}
+        - name: RAPID_NODE
+          valueFrom:
+            fieldRef: {fieldPath: spec.nodeName}
         - {name: RAPID_REDIS_URL_FILE, value: /run/rapid/redis/url}
         - {name: RAPID_CAMERA_PATH, value: /site/cameras}
         - {name: RAPID_PIPELINE_PATH, value: /site/pipelines}
@@ -1076,7 +1171,8 @@ spec:
     matchLabels: {app.kubernetes.io/component: worker, rapid/group: wavefront}
   template:
     metadata:
-      labels: {app.kubernetes.io/name: rapid, app.kubernetes.io/part-of: rapid, app.kubernetes.io/component: worker, rapid/group: wavefront}
+      labels: {app.kubernetes.io/name: rapid, app.kubernetes.io/part-of: rapid, app.kubernetes.io/component: worker, rapid/formats: 0016-2,
+        rapid/group: wavefront}
       annotations: {prometheus.io/scrape: 'true'}
     spec:
       serviceAccountName: rapid-worker
@@ -1129,6 +1225,9 @@ spec:
         - name: RAPID_NAME
           valueFrom:
             fieldRef: {fieldPath: metadata.name}
+        - name: RAPID_NODE
+          valueFrom:
+            fieldRef: {fieldPath: spec.nodeName}
         - {name: RAPID_REDIS_URL_FILE, value: /run/rapid/redis/url}
         - {name: RAPID_CAMERA_PATH, value: /site/cameras}
         - {name: RAPID_PIPELINE_PATH, value: /site/pipelines}

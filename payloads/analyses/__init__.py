@@ -20,16 +20,17 @@ if TYPE_CHECKING:  # so that the head role can list the analyses without importi
 
     from payloads.mount.metrics import AxisSamples, HexapodSamples
 
-__all__ = ["MeasuredExposure", "Report", "Span", "analysis_names", "load_analysis"]
+__all__ = [
+    "MeasuredExposure",
+    "Report",
+    "Span",
+]
 
 BUILT_IN_ANALYSES = {
     "mount_jitter": "payloads.analyses.mount_jitter:mount_jitter",
     "wind_forecast": "payloads.analyses.wind_forecast:wind_forecast",
 }
 """The import path of each built-in analysis, by name."""
-
-PACKAGED = BUILT_IN_ANALYSES
-"""The former name of `BUILT_IN_ANALYSES`, kept as an alias."""
 
 
 class Span(Protocol):

@@ -1,6 +1,7 @@
 """Identify stars with astrometry.net's ``solve-field``, if it is installed. It gets our star list, and no pixels.
 
-It is called as a program and uses only the index files on this machine.
+It is called as a program and uses only the index files on this machine. Its method is that of Lang et al. (2010, AJ 139,
+1782).
 """
 
 import contextlib
@@ -14,7 +15,7 @@ from pathlib import Path
 
 import numpy as np
 
-from payloads.astrometry.matching import CoordinateArray
+from payloads.astrometry.projections import CoordinateArray
 from rapid.base.runtime.descendants import start_lasting_process
 from rapid.definitions.camera.models import Detector
 from rapid.definitions.exposure import fits_cards

@@ -10,7 +10,7 @@ import erfa
 import numpy as np
 from numpy.typing import NDArray
 
-from payloads.astrometry.matching import pixels_to_field_angle
+from payloads.astrometry.projections import pixels_to_field_angle
 from rapid.definitions.camera.models import Camera, Detector
 
 POSITION_COLUMNS = ("x", "y", "ra_deg", "dec_deg")

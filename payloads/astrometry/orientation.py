@@ -14,15 +14,8 @@ from typing import TYPE_CHECKING
 import numpy as np
 from numpy.typing import NDArray
 
-from payloads.astrometry.matching import (
-    MAX_FALSE_MATCH_PROBABILITY,
-    MIN_MATCHES,
-    CoordinateArray,
-    Pointing,
-    project,
-    to_complex,
-    unproject,
-)
+from payloads.astrometry.matching import MAX_FALSE_MATCH_PROBABILITY, MIN_MATCHES, to_complex
+from payloads.astrometry.projections import CoordinateArray, Pointing, project, unproject
 from rapid.base.runtime.atomic_files import write_atomically
 from rapid.base.runtime.lazy_modules import lazy_module
 from rapid.base.text.json_text import encode_json

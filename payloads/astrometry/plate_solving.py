@@ -17,16 +17,9 @@ from numpy.typing import NDArray
 from payloads.astrometry.astrometry_net import is_solver_installed
 from payloads.astrometry.catalogue import CatalogueStars
 from payloads.astrometry.distortion import Distortion
-from payloads.astrometry.matching import (
-    AstrometricSolution,
-    CoordinateArray,
-    Pointing,
-    field_angles,
-    match_at_pointing,
-    project,
-    solve_from_pairs,
-)
+from payloads.astrometry.matching import AstrometricSolution, match_at_pointing, solve_from_pairs
 from payloads.astrometry.orientation import Orientation, OrientationCache, fit_pointing, match_triangles
+from payloads.astrometry.projections import CoordinateArray, Pointing, field_angles, project
 from payloads.astrometry.sky_search import FAILURE_NOTE, MORE_STARS_FACTOR, FindBrightest, SkySearcher, may_overlap
 from payloads.plugin import Frame
 from rapid.definitions.camera.models import Camera

@@ -12,14 +12,8 @@ import numpy as np
 from numpy.typing import NDArray
 
 from payloads.astrometry.catalogue import CatalogueStars
-from payloads.astrometry.matching import (
-    AstrometricSolution,
-    CoordinateArray,
-    Pointing,
-    match_at_pointing,
-    project,
-    to_complex,
-)
+from payloads.astrometry.matching import AstrometricSolution, match_at_pointing, to_complex
+from payloads.astrometry.projections import CoordinateArray, Pointing, project
 from rapid.definitions.camera.models import Camera, Detector
 
 MAX_AXIS_DISTANCE_DEG = 0.25

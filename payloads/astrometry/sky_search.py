@@ -14,8 +14,8 @@ import numpy as np
 
 from payloads.astrometry.astrometry_net import MAX_STARS, MIN_STARS, IdentifiedStars, identify_stars
 from payloads.astrometry.catalogue import separation_deg
-from payloads.astrometry.matching import CoordinateArray
 from payloads.astrometry.orientation import match_triangles
+from payloads.astrometry.projections import CoordinateArray
 from payloads.plugin import Frame
 from rapid.definitions.exposure.models import ExposureInfo
 

@@ -13,7 +13,7 @@ from astropy.units import Unit, UnitBase
 from numpy.typing import NDArray
 
 from payloads.astrometry.table_size import check_table_size
-from rapid.base.text.site_files import TableRow, read_table
+from rapid.base.text.site_tables import TableRow, read_table
 from rapid.errors import ConfigurationError, NotFoundError
 
 MAX_SPREADSHEET_BYTES = 64 * 1024**2

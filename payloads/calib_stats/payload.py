@@ -14,8 +14,7 @@ from payloads.calib_pixels import CalibPixels
 from payloads.calib_stats.kernels import NO_MASK, RegionStatistics, count_above, measure_region, sum_moments
 from payloads.calib_stats.residuals import add_residuals, apply_calib
 from payloads.combine.contamination import measure_lit_patch
-from payloads.isr.colours import grey_sample, has_colour_filters
-from payloads.isr.statistics import clipped_statistics
+from payloads.isr.colours import make_grey
 from payloads.mask import NOT_FOR_STATISTICS
 from payloads.plugin import Frame, Metric, PayloadConfig
 from payloads.quantiles import median
@@ -77,6 +76,8 @@ class CalibrationStatistics:
             Raised if no payload has assembled the image yet.
         """
         image = frame.assembled("calib_stats")
+        if frame.has_colour_filters:
+            image = make_grey(image)
         metrics_by_amp: dict[str, dict[str, Metric]] = {}
         has_master_bias = "bias" in (*frame.applied, *frame.info.applied_calibs)
         for amp in frame.detector.amps:
@@ -97,14 +98,11 @@ class CalibrationStatistics:
                 nominal = amp.read_noise / gain
                 amp_metrics["noise_over_nominal"] = statistics.stdev / nominal if statistics and nominal > 0.0 else None
             elif image_type is ImageType.DARK:
-                amp_metrics |= self._dark_metrics(frame, statistics, gain, box)
+                amp_metrics |= self._dark_metrics(frame, image, statistics, gain, box)
                 amp_metrics["dark_current_e_per_s"] = amp_metrics["dark_current_e_per_s"] if is_offset_removed else None
                 if not is_offset_removed:
                     frame.metrics["includes_bias"] = 1
             elif image_type is ImageType.FLAT:
-                if statistics is not None and has_colour_filters(frame.header):
-                    grey_statistics = clipped_statistics(grey_sample(image[amp.trimmed.slices]))
-                    amp_metrics["mean_e"] = grey_statistics[1] * gain if grey_statistics else None
                 amp_metrics["flat_level_e"] = amp_metrics["mean_e"]
                 has_light = statistics is not None and statistics.mean > 0.0
                 amp_metrics["flat_scatter"] = statistics.stdev / statistics.mean if statistics and has_light else None
@@ -126,18 +124,23 @@ class CalibrationStatistics:
             frame.metrics["lit_patch_sigma"] = max(map(measure_lit_patch, parts)) * frame.gain / noise_e
 
     def _dark_metrics(
-        self, frame: Frame, statistics: RegionStatistics | None, gain: float, box: tuple[int, int, int, int]
+        self,
+        frame: Frame,
+        image: NDArray[np.float32],
+        statistics: RegionStatistics | None,
+        gain: float,
+        box: tuple[int, int, int, int],
     ) -> dict[str, Metric]:
         # The dark time runs from the clearing of the CCD to its readout. If it is unknown, the exposure time is used.
         time_s = frame.info.dark_time_s or frame.info.exposure_time_s
-        if statistics is None or frame.image is None or not time_s:
+        if statistics is None or not time_s:
             return {"dark_current_e_per_s": None, "n_hot_px": None}
         mask_bits = NO_MASK if frame.mask is None else frame.mask
         excess = max(self.config.hot_e_per_s * time_s / gain, MIN_HOT_SIGMA * statistics.stdev)
         threshold = statistics.mean + excess
         return {
             "dark_current_e_per_s": statistics.mean * gain / time_s,
-            "n_hot_px": int(count_above(frame.image, mask_bits, NOT_FOR_STATISTICS, box, threshold)),
+            "n_hot_px": int(count_above(image, mask_bits, NOT_FOR_STATISTICS, box, threshold)),
         }
 
 

@@ -14,7 +14,7 @@ from payloads.calib_stats.illumination import measure_illumination
 from payloads.calib_stats.kernels import MIN_GOOD_PIXELS, NO_MASK, measure_region, sum_moments
 from payloads.combine.kernels import N_SIGMA
 from payloads.isr.calib_rows import CalibRows, make_calib_rows, read_calib_row
-from payloads.isr.colours import has_colour_filters
+from payloads.isr.colours import make_grey
 from payloads.isr.corrections import BIAS_SCATTER_KEY
 from payloads.isr.gains import find_gain_change, find_gains_for_flat, find_measured_gains
 from payloads.kernel import kernel
@@ -111,20 +111,28 @@ def _apply_certified_calib(frame: Frame) -> NDArray[np.float32] | None:
 
     amps = frame.detector.amps
     gains = find_measured_gains(amps, frame.calibs.get("ptc"))
+    out = None if frame.needs_variance else frame.variance
     if kind != "flat":
         return apply_calib(
-            frame.image, calib.pixels, factor=factor * find_gain_change(amps, calib, gains), is_flat=False
+            frame.image, calib.pixels, factor=factor * find_gain_change(amps, calib, gains), is_flat=False, out=out
         )
-    residual = apply_calib(frame.image, calib.pixels, factor=1.0, is_flat=True)
+    residual = apply_calib(frame.image, calib.pixels, factor=1.0, is_flat=True, out=out)
     for amp, ratio in zip(amps, find_gains_for_flat(amps, calib, gains) / gains, strict=True):
         if ratio != 1.0:
             residual[amp.trimmed.slices] *= np.float32(ratio)
     return residual
 
 
-def apply_calib(image: NDArray[np.float32], calib: CalibPixels, *, factor: float, is_flat: bool) -> NDArray[np.float32]:
+def apply_calib(
+    image: NDArray[np.float32],
+    calib: CalibPixels,
+    *,
+    factor: float,
+    is_flat: bool,
+    out: NDArray[np.float32] | None = None,
+) -> NDArray[np.float32]:
     """Return an image divided by a flat, with NaN where that is not positive, or minus a multiple of another calib."""
-    corrected = np.empty(image.shape, dtype=np.float32)
+    corrected = np.empty(image.shape, dtype=np.float32) if out is None else out
     rows = make_calib_rows(calib, neutral=0.0, row_width=image.shape[1])
     _apply_calib(image, rows, np.float32(factor), is_flat, corrected)
     return corrected
@@ -152,15 +160,17 @@ def _apply_calib(
                 target[x] = row[x] - factor * values[x]
 
 
-def _equalise_colour_noise(frame: Frame, residual: NDArray[np.float32] | None) -> NDArray[np.float32] | None:
-    """Return a colour sensor's flat-fielded flat, with the noise in every pixel rescaled to that of the mean level.
+def _remove_colours(frame: Frame, residual: NDArray[np.float32] | None) -> NDArray[np.float32] | None:
+    """Return a colour sensor's residual with one level in all colours; for a flat also with the noise of that level.
 
     Behind a narrow filter, one colour can get twenty times the light of another. Dividing by the master flat then
     magnifies the noise of the faint colour.
     """
-    is_colour_flat = frame.info.image_type is ImageType.FLAT and has_colour_filters(frame.header)
-    calib = frame.calibs.get("flat") if is_colour_flat else None
-    if residual is None or calib is None:
+    if residual is None or not frame.has_colour_filters:
+        return residual
+    residual = make_grey(residual)
+    calib = frame.calibs.get("flat") if frame.info.image_type is ImageType.FLAT else None
+    if calib is None:
         return residual
     level = np.float32(np.nanmedian(residual[::ROW_STEP]))
     return np.asarray(level + (residual - level) * np.sqrt(np.maximum(calib.pixels[:, :], 0)), dtype=np.float32)
@@ -223,7 +233,7 @@ def add_residuals(
     """
     if frame.image is None:
         return
-    residual = _equalise_colour_noise(frame, residual_image(frame))
+    residual = _remove_colours(frame, residual_image(frame))
     mask = frame.mask
     ptc, bias = frame.calibs.get("ptc"), frame.calibs.get("bias")
     for amp in frame.detector.amps:
@@ -276,7 +286,7 @@ def add_residuals(
         amp_metrics["residual_calib_variance_e2"] = _calib_variance(frame, amp, statistics.mean if statistics else 0.0)
         if frame.info.image_type is ImageType.DARK:
             amp_metrics["residual_bias_variance_e2"] = _bias_variance(frame, amp)
-        if flat is not None and statistics is not None and not has_colour_filters(frame.header):
+        if flat is not None and statistics is not None and not frame.has_colour_filters:
             amp_metrics |= measure_illumination(residual, flat.pixels, amp, statistics)
         if statistics is not None:
             float_max = float(np.finfo(np.float32).max)

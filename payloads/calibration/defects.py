@@ -196,7 +196,7 @@ def _is_up_to_date(frame: Frame, kind: str, calib: CalibPlane) -> bool:
 def _reusable_master(frame: Frame, kind: str) -> _Master | None:
     """Return the certified master of a kind if it is up to date and was built from the frame's input exposures."""
     calib = frame.calibs.get(kind)
-    # Masters of earlier releases have no ``missing_bits``, and no values at known defects, so they cannot be used.
+    # A master without ``missing_bits`` has no values at known defects, so it cannot be used.
     if calib is None or calib.missing_bits is None or len(calib.inputs) < 2:
         return None
     if not set(calib.inputs) <= set(frame.input_ids) or not _is_up_to_date(frame, kind, calib):

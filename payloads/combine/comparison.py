@@ -40,7 +40,7 @@ SERIES_SCATTER_METRIC = "input_pattern_scatter"
 
 
 @dataclass(frozen=True)
-class Comparison:
+class MasterComparison:
     """How a new master compares with a rival.
 
     Attributes
@@ -82,12 +82,12 @@ class MasterComparer:
             return None
         return cls(frame, kind, master, grid)
 
-    def compare(self, rival: CalibPlane | None) -> Comparison:
+    def compare(self, rival: CalibPlane | None) -> MasterComparison:
         """Return the comparison with a rival, or only with no calib."""
         own = f"it leaves an error of {self._format(self._variance)} per pixel"
         without = f"{self._format(self._measure_error(self._subtract(None)))} without a {self._kind}"
         if rival is None:
-            return Comparison(f"In an exposure like its own, {own}, against {without}.")
+            return MasterComparison(f"In an exposure like its own, {own}, against {without}.")
 
         difference = self._subtract(rival)
         rival_variance = self._measure_error(difference)
@@ -101,8 +101,8 @@ class MasterComparer:
             sentence = (
                 f"If the camera has changed, {errors}; if its series is spoiled, it adds that difference instead."
             )
-            return Comparison(sentence, is_worse, change)
-        return Comparison(f"In an exposure like its own, {errors}.", is_worse)
+            return MasterComparison(sentence, is_worse, change)
+        return MasterComparison(f"In an exposure like its own, {errors}.", is_worse)
 
     def _sample(self, calib: CalibPlane | None) -> SampledCalibs:
         calibs = CalibsWithReplacement(self._frame.calibs, self._kind, calib)

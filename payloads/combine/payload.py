@@ -26,7 +26,7 @@ from payloads.combine.odd_inputs import InputSignature, find_odd_inputs, measure
 from payloads.combine.pairs import measure_pair_gains, measure_pair_scatter
 from payloads.combine.stack import ImageStack
 from payloads.isr.assemble import bin_image
-from payloads.isr.colours import grey_sample, has_colour_filters
+from payloads.isr.colours import grey_sample
 from payloads.isr.inputs import AmpLayout, make_amp_layout
 from payloads.isr.payload import Isr, IsrConfig
 from payloads.isr.statistics import clipped_statistics, measure_region
@@ -61,11 +61,14 @@ class _InputStatistics:
     scales: list[float] = field(default_factory=list)
     noise: list[NDArray[np.float64]] = field(default_factory=list)
     signatures: list[InputSignature] = field(default_factory=list)
+    zero_fractions: dict[int, float] = field(default_factory=dict)
+    """Fraction of the pixels at zero, by the exposure ID of a bias."""
     always_bad: NDArray[np.bool_] | None = None
     """Pixels that are masked as BAD in every input so far."""
 
     def remove(self, index: int) -> None:
         """Leave an input out."""
+        self.zero_fractions.pop(self.exposures[index], None)
         for values in (self.exposures, self.temperatures_c, self.levels, self.scales, self.noise, self.signatures):
             del values[index]
 
@@ -129,11 +132,16 @@ class _BuildBase:
         inputs = _InputStatistics()
         stack: ImageStack | None = None
         layout: AmpLayout | None = None
+        exposure: Frame | None = None
+        frame.raw = None
         with ExitStack() as cleanup:
             for load in frame.inputs:
+                exposure = None  # The next input reuses the planes of this one.
                 exposure = load()
                 self._check_input(frame, exposure)
                 self._isr.run(exposure)
+                exposure.raw = None
+                frame.has_colour_filters |= exposure.has_colour_filters
                 record_calibration(frame, exposure, is_first=stack is None)
                 if stack is None or layout is None:
                     height, width = exposure.detector.height, exposure.detector.width
@@ -145,12 +153,14 @@ class _BuildBase:
                     frame.skipped_inputs[exposure.info.exposure_id] = error.reason
                     if len(frame.inputs) - len(frame.skipped_inputs) < min_inputs:
                         raise
-            if stack is None or layout is None:
+            if stack is None or layout is None or exposure is None:
                 raise PayloadError(f"no exposures to build a {self.kind} from")
             self._remove_odd_inputs(frame, stack, inputs)
             self._combine(frame, stack, layout, inputs, exposure)
         if frame.image is not None:
             self._record_conditions(frame, inputs)
+            if inputs.zero_fractions:
+                frame.metrics["zero_px_fraction"] = max(inputs.zero_fractions.values())
             self._measure_contamination(frame, frame.image)
 
     def _remove_odd_inputs(self, frame: Frame, stack: ImageStack, inputs: _InputStatistics) -> None:
@@ -195,7 +205,7 @@ class _BuildBase:
             return
         if image.shape != stack.shape:
             raise refuse_input(exposure.info, "has a different image size")
-        is_colour = has_colour_filters(exposure.header)
+        is_colour = exposure.has_colour_filters
         if is_colour:
             sample = grey_sample(np.where((mask & INVALID_PIXEL_PLANES) == 0, image, np.float32(np.nan)))
         else:
@@ -216,6 +226,8 @@ class _BuildBase:
         levels = np.array([as_finite_float(amp["image_mean_electron"]) or 0.0 for amp in amps])
         levels = np.full_like(levels, statistics[1]) if is_colour else levels
         inputs.exposures.append(exposure.info.exposure_id)
+        if (zero_fraction := get_number(exposure.metrics, "zero_px_fraction")) is not None:
+            inputs.zero_fractions[exposure.info.exposure_id] = zero_fraction
         inputs.temperatures_c.append(exposure.info.sensor_temperature_c)
         inputs.levels.append(statistics[1])
         inputs.scales.append(scale)
@@ -240,11 +252,11 @@ class _BuildBase:
             raise PayloadError(f"exposure {last_input.info.exposure_id} has no image to combine")
         mean, variance, counts = stack.combine(layout, noise, out=(last_input.image, last_input.variance))
         norm = self._normalise(frame, mean, variance)
-        missing = counts == 0
         excluded = frame.excluded_amps
         known_bad = self._find_known_bad(frame, inputs)
-        is_unexpectedly_missing = missing & ~known_bad
-        missing_indices = np.flatnonzero(missing)
+        is_unexpectedly_missing = counts == 0
+        missing_indices = np.flatnonzero(is_unexpectedly_missing)
+        is_unexpectedly_missing[known_bad] = False
         mean.put(missing_indices, self.neutral_value)
         variance.put(missing_indices, 0.0)
         self._clear_invalid(mean, counts)
@@ -318,7 +330,7 @@ class _BuildBase:
                     known_bad[amp.trimmed.slices] |= defects.pixels.stored[amp.trimmed.slices] != 0
         return known_bad
 
-    def _clear_invalid(self, mean: NDArray[np.float32], counts: NDArray[np.int32]) -> None:
+    def _clear_invalid(self, mean: NDArray[np.float32], counts: NDArray[np.int16]) -> None:
         """Treat pixels whose value cannot be applied to an image as missing."""
 
     def _normalise(self, frame: Frame, mean: NDArray[np.float32], variance: NDArray[np.float32]) -> float:
@@ -439,7 +451,7 @@ class BuildFlat(_BuildBase):
         return level
 
     def _normalise(self, frame: Frame, mean: NDArray[np.float32], variance: NDArray[np.float32]) -> float:
-        sample = grey_sample(mean) if has_colour_filters(frame.header) else mean[::16]
+        sample = grey_sample(mean) if frame.has_colour_filters else mean[::16]
         statistics = clipped_statistics(sample[np.isfinite(sample)])
         norm = statistics[1] if statistics and statistics[1] > 0 else 1.0
         mean /= np.float32(norm)
@@ -447,9 +459,9 @@ class BuildFlat(_BuildBase):
         return norm
 
     def _measure_contamination(self, frame: Frame, image: NDArray[np.float32]) -> None:
-        frame.metrics["n_stars_in_flat"] = count_stars(image, is_colour=has_colour_filters(frame.header))
+        frame.metrics["n_stars_in_flat"] = count_stars(image, is_colour=frame.has_colour_filters)
 
-    def _clear_invalid(self, mean: NDArray[np.float32], counts: NDArray[np.int32]) -> None:
+    def _clear_invalid(self, mean: NDArray[np.float32], counts: NDArray[np.int16]) -> None:
         # An image cannot be divided by a pixel without response. Missing pixels become defects.
         unresponsive = np.flatnonzero(mean <= 0)
         mean.put(unresponsive, self.neutral_value)
@@ -477,7 +489,7 @@ def _add_faulty_amps(known_bad: NDArray[np.bool_], frame: Frame) -> NDArray[np.b
     return known_bad
 
 
-def _clipped_fraction(counts: NDArray[np.int32], n_images: int, known_bad: NDArray[np.bool_]) -> float:
+def _clipped_fraction(counts: NDArray[np.int16], n_images: int, known_bad: NDArray[np.bool_]) -> float:
     """Return the fraction of clipped pixels in every 16th row of the inputs, without pixels known to be bad."""
     good = counts[~known_bad[::16]]
     return float(1.0 - good.mean() / n_images) if good.size else 0.0

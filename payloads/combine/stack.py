@@ -126,7 +126,7 @@ class ImageStack:
         noise: NDArray[np.float64],
         *,
         out: tuple[NDArray[np.float32], NDArray[np.float32]] | None = None,
-    ) -> tuple[NDArray[np.float32], NDArray[np.float32], NDArray[np.int32]]:
+    ) -> tuple[NDArray[np.float32], NDArray[np.float32], NDArray[np.int16]]:
         """Return the clipped mean of all images, its variance, and the number of images used for each pixel.
 
         Pixels that belong to no amplifier must be NaN in the images.
@@ -142,7 +142,8 @@ class ImageStack:
         """
         height, width = self.shape
         mean, variance = out or np.empty((2, height, width), dtype=np.float32)
-        counts = np.empty(self.shape, dtype=np.int32)
+        counts = np.empty(self.shape, dtype=np.int16)
+        strip_counts = np.empty((STRIP_ROWS, width), dtype=np.int32)
         strip: NDArray[np.float32] | None = None
         strip_noise = np.zeros((STRIP_ROWS, width), dtype=np.float32)
         edges = {edge for y0 in layout.placements[:, 1].tolist() for edge in (y0, y0 + layout.data.height)}
@@ -154,6 +155,9 @@ class ImageStack:
                 for amp_noise, (x0, y0, _, _) in zip(noise, layout.placements.tolist(), strict=True):
                     rows = slice(max(y0 - first, 0), max(y0 + layout.data.height - first, 0))
                     strip_noise[rows, x0 : x0 + layout.data.width] = amp_noise
-            results = mean[first:last].reshape(-1), variance[first:last].reshape(-1), counts[first:last].reshape(-1)
-            combine_clipped(strip.reshape(self.n_images, -1), strip_noise[: last - first].reshape(-1), *results)
+            means, variances = mean[first:last].reshape(-1), variance[first:last].reshape(-1)
+            n_used = strip_counts[: last - first]
+            values, noises = strip.reshape(self.n_images, -1), strip_noise[: last - first].reshape(-1)
+            combine_clipped(values, noises, means, variances, n_used.reshape(-1))
+            counts[first:last] = n_used
         return mean, variance, counts

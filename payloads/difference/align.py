@@ -14,7 +14,8 @@ import numpy as np
 from numpy.typing import NDArray
 from scipy.spatial import cKDTree
 
-from payloads.astrometry.matching import match_points, project
+from payloads.astrometry.matching import match_points
+from payloads.astrometry.projections import project
 from payloads.difference.detector_wcs import DetectorWcs, find_overlapping_tiles
 from payloads.difference.tiles import Tile
 from payloads.quantiles import median

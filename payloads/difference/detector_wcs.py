@@ -14,9 +14,10 @@ import numpy as np
 from numpy.typing import ArrayLike, NDArray
 
 from payloads.astrometry.distortion import Distortion, fit_distortion
-from payloads.astrometry.matching import (
+from payloads.astrometry.matching import PointMatch
+from payloads.astrometry.mirrored_tables import PLACED_BY_WCS_COLUMN
+from payloads.astrometry.projections import (
     Pointing,
-    PointMatch,
     field_angles,
     fit_affine_to_wcs,
     fit_wcs_distortion,
@@ -24,7 +25,6 @@ from payloads.astrometry.matching import (
     project,
     unproject,
 )
-from payloads.astrometry.mirrored_tables import PLACED_BY_WCS_COLUMN
 from payloads.difference.tiles import Tile, find_tiles
 from rapid.base.text.plurals import pluralize
 from rapid.definitions.camera.geometry import focal_plane_to_detector

@@ -23,7 +23,7 @@ IMAGE_NOT_KEPT_REASON = "its calibrated image was not kept: add keep_calibrated 
 NO_DETECTOR_NAME = "-"
 
 
-class DetectorResult(MeasuredDetector, Protocol):
+class DetectorResultLike(MeasuredDetector, Protocol):
     """The result of one detector, with its exposure's metadata."""
 
     exposure: int
@@ -32,10 +32,10 @@ class DetectorResult(MeasuredDetector, Protocol):
     exposure_time_s: float | None
 
 
-class ResultsStore(Protocol):
+class ResultsStoreLike(Protocol):
     """A store of results."""
 
-    def results(self, exposure: int, *, camera: str, run: str) -> Iterable[DetectorResult]:
+    def results(self, exposure: int, *, camera: str, run: str) -> Iterable[DetectorResultLike]:
         """Return the results of an exposure's detectors in a run."""
 
 
@@ -56,7 +56,7 @@ class Inputs:
 
 
 def find_inputs(
-    results: ResultsStore,
+    results: ResultsStoreLike,
     products: Products,
     camera: Camera,
     exposures: Iterable[int],
@@ -79,7 +79,7 @@ def find_inputs(
     """
     inputs = Inputs()
     for exposure in sorted(set(exposures)):
-        results_by_detector: dict[int, list[DetectorResult]] = {}
+        results_by_detector: dict[int, list[DetectorResultLike]] = {}
         for result in results.results(exposure, camera=camera.name, run=run):
             if detectors is None or result.detector in detectors:
                 results_by_detector.setdefault(result.detector, []).append(result)
@@ -101,7 +101,7 @@ def find_inputs(
     return inputs
 
 
-def _choose_result(detector_results: list[DetectorResult]) -> DetectorResult:
+def _choose_result(detector_results: list[DetectorResultLike]) -> DetectorResultLike:
     """Return a detector's result that has a stored image, else one that has stars, preferring the quick look."""
     return max(
         detector_results,
@@ -110,7 +110,7 @@ def _choose_result(detector_results: list[DetectorResult]) -> DetectorResult:
 
 
 def _make_input_image(
-    result: DetectorResult, products: Products, camera: Camera, *, max_fwhm_arcsec: float | None
+    result: DetectorResultLike, products: Products, camera: Camera, *, max_fwhm_arcsec: float | None
 ) -> InputImage:
     metrics = result.metrics
     if metrics.get("quality_mode", "photo") != "photo" or "stars" not in result.products:

@@ -12,7 +12,8 @@ from numpy.typing import NDArray
 from pydantic import Field
 from scipy.spatial import cKDTree
 
-from payloads.astrometry.matching import Pointing, match_points, project
+from payloads.astrometry.matching import match_points
+from payloads.astrometry.projections import Pointing, project
 from payloads.difference.detect import DifferenceSources, detect_difference_sources
 from payloads.difference.detector_wcs import (
     DetectorWcs,
@@ -32,7 +33,7 @@ from payloads.difference.planes import (
     warp_to_detector,
 )
 from payloads.difference.store import TemplateStore
-from payloads.difference.subtract import DifferenceImage, StarList, subtract_template
+from payloads.difference.subtract import DifferenceImage, KernelStars, subtract_template
 from payloads.difference.template_file import Template
 from payloads.difference.tiles import Tile, tiles_around
 from payloads.gaussian import SIGMA_TO_FWHM
@@ -400,7 +401,7 @@ def _drop_duplicates(points: NDArray[np.float64]) -> NDArray[np.float64]:
     return points[keep]
 
 
-def _list_psf_stars(frame: Frame, bin_factor: int) -> StarList:
+def _list_psf_stars(frame: Frame, bin_factor: int) -> KernelStars:
     """Return the PSF stars with their total flux, in pixels of the binned image."""
     table = frame.tables["stars"]
     rows = [
@@ -413,7 +414,7 @@ def _list_psf_stars(frame: Frame, bin_factor: int) -> StarList:
     x, y, flux, snr = np.array(rows, np.float64).reshape(-1, 4).T
     aperture_loss_mag = frame.metrics.get("aperture_loss_mag")
     aperture_correction = 10.0 ** (0.4 * aperture_loss_mag) if isinstance(aperture_loss_mag, float) else 1.0
-    return StarList(
+    return KernelStars(
         (x - (bin_factor - 1) / 2) / bin_factor,
         (y - (bin_factor - 1) / 2) / bin_factor,
         flux * aperture_correction,

@@ -41,7 +41,7 @@ NOISE_SAMPLE_STEP_PX = 3
 
 
 @dataclass(frozen=True)
-class StarList:
+class KernelStars:
     """Stars of the image for the fit of the kernel, arrays of shape (n,), brightest first.
 
     Attributes
@@ -87,7 +87,7 @@ class DifferenceImage:
     star_residual: float
 
 
-def measure_star_sigma(image: NDArray[np.float32], stars: StarList, guess_px: float) -> float | None:
+def measure_star_sigma(image: NDArray[np.float32], stars: KernelStars, guess_px: float) -> float | None:
     """Return the median Gaussian sigma of stars in a background-subtracted image [px], or None if none is
     measurable.
     """
@@ -106,7 +106,7 @@ def subtract_template(
     template: NDArray[np.float32],
     template_variance: NDArray[np.float32],
     template_quality: NDArray[np.uint8],
-    stars: StarList,
+    stars: KernelStars,
     *,
     guess_sigma_px: float,
     min_stars: int,
@@ -198,7 +198,7 @@ def subtract_template(
 
 
 def _choose_stars(
-    stars: StarList, quality: NDArray[np.uint8], template_quality: NDArray[np.uint8], half_px: int, border_px: int
+    stars: KernelStars, quality: NDArray[np.uint8], template_quality: NDArray[np.uint8], half_px: int, border_px: int
 ) -> NDArray[np.intp]:
     """Return the stars with complete stamps and good pixels in their cores."""
     height, width = quality.shape
@@ -250,7 +250,11 @@ def _estimate_residual(fit: KernelFit, snr: NDArray[np.float64]) -> float:
 
 
 def _peak_fraction(
-    matched: NDArray[np.float32], stars: StarList, chosen: NDArray[np.intp], x: NDArray[np.int64], y: NDArray[np.int64]
+    matched: NDArray[np.float32],
+    stars: KernelStars,
+    chosen: NDArray[np.intp],
+    x: NDArray[np.int64],
+    y: NDArray[np.int64],
 ) -> float:
     """Return the median ratio of peak height to flux of the stars that were used to fit the kernel."""
     heights = np.array([interpolate_peak(matched, int(px), int(py))[2] for px, py in zip(x, y, strict=True)])

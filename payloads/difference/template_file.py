@@ -115,7 +115,7 @@ def encode_template(
     if template.zero_point_mag is not None:
         cards["ZEROPT"] = (template.zero_point_mag, "magnitude of one electron per second")
         cards["ZPSYS"] = template.zero_point_system
-    if template.parity != 1:  # a file without this card, as from earlier releases, has parity 1
+    if template.parity != 1:  # a file without this card has parity 1
         cards["PARITY"] = (template.parity, "of the camera: +x to the east (1) or west")
     for key, value in cards.items():
         primary.header[key] = value

@@ -14,7 +14,7 @@ import numpy as np
 from numpy.typing import ArrayLike, NDArray
 
 from payloads.astrometry.catalogue import separation_deg
-from payloads.astrometry.matching import project, unproject
+from payloads.astrometry.projections import project, unproject
 from rapid.base.runtime.numbers import clamp
 
 TILE_DEG = 0.25

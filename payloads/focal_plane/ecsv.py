@@ -9,7 +9,7 @@ from typing import Any, Literal, NamedTuple
 import yaml
 
 
-class Column(NamedTuple):
+class EcsvColumn(NamedTuple):
     """A column with the unit in astropy's spelling, if it has one. A value of None is masked."""
 
     datatype: Literal["bool", "int64", "float64", "string"]
@@ -17,12 +17,12 @@ class Column(NamedTuple):
     unit: str = ""
 
 
-def format_ecsv(columns: Mapping[str, Column], meta: Mapping[str, Any]) -> str:
+def format_ecsv(columns: Mapping[str, EcsvColumn], meta: Mapping[str, Any]) -> str:
     """Return a table whose texts have no line breaks.
 
     Examples
     --------
-    >>> print(format_ecsv({"x": Column("float64", [0.5, None], "mm"), "note": Column("string", ["a b", "c"])}, {"n": 2}))
+    >>> print(format_ecsv({"x": EcsvColumn("float64", [0.5, None], "mm"), "note": EcsvColumn("string", ["a b", "c"])}, {"n": 2}))
     # %ECSV 1.0
     # ---
     # datatype:

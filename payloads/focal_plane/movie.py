@@ -1,13 +1,13 @@
 """The movie of a night: one frame for each mosaic, in the order of the exposures.
 
-A low-priority process makes the whole movie again each time, because H.264 in MP4, which browsers and RubinTV play,
-cannot be extended. It keeps small frames between two versions, so that each mosaic is decoded only once.
+The movie has the names of its frames in its metadata. An update therefore encodes only what follows the first change.
 """
 
-import os
-import tempfile
-import weakref
-from collections.abc import Iterable, Iterator
+import hashlib
+import math
+from collections import deque
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from itertools import chain
 
 import cv2
 import numpy as np
@@ -15,10 +15,8 @@ from numpy.typing import NDArray
 from pydantic import Field
 
 from payloads.measured import MeasuredExposure
-from payloads.movie import encode
-from rapid.base.runtime.mappings import select_keys
+from payloads.movie import IncompatibleMoviesError, encode, find_key_frame, join, read_comment
 from rapid.base.runtime.numbers import clamp
-from rapid.base.runtime.scratch import find_scratch_folder
 from rapid.definitions.exposure.names import short_name_exposure
 from rapid.documents import FrozenModel
 
@@ -26,11 +24,14 @@ MAX_FRAME_SIDE_PX = 720
 """Maximum side length of a frame. A movie of a thousand frames then takes about 30 MB."""
 CAPTION_HEIGHT_PX = 40
 """Height of the line of text below the mosaic."""
-MAX_FRAMES = 3000
+MAX_FRAMES, N_DROPPED_AT_ONCE = 3000, 250
 MAX_DURATION_S = 100.0
 """Maximum duration of a movie [s]. A longer night plays faster."""
 MIN_FRAME_RATE, MAX_FRAME_RATE = 4, 20
 BACKGROUND = 14
+QUALITY = 24
+
+FrameMaker = Callable[[], NDArray[np.uint8] | None]
 
 
 class MovieInfo(FrozenModel):
@@ -89,72 +90,58 @@ def choose_frame_rate(n_frames: int) -> int:
     return clamp(round(n_frames / MAX_DURATION_S), MIN_FRAME_RATE, MAX_FRAME_RATE)
 
 
-class FrameStore:
-    """A cache of encoded frames, which are reused each time the movie is made again.
-
-    It uses an anonymous temporary file: a night's frames would need 200 MB of memory, and the file is deleted when the
-    process ends.
-    """
-
-    def __init__(self) -> None:
-        self._file = tempfile.TemporaryFile(prefix="rapid-frames-", dir=find_scratch_folder())  # noqa: SIM115 - stays open for the lifetime of this object
-        self._offsets_and_lengths: dict[str, tuple[int, int]] = {}
-        weakref.finalize(self, self._file.close)
-
-    def __contains__(self, key: str) -> bool:
-        return key in self._offsets_and_lengths
-
-    def put(self, key: str, frame: bytes) -> None:
-        """Store a frame under a name."""
-        self._offsets_and_lengths[key] = (self._file.seek(0, os.SEEK_END), len(frame))
-        self._file.write(frame)
-
-    def read(self, keys: Iterable[str]) -> Iterator[bytes]:
-        """Yield frames, one in memory at a time.
-
-        Raises
-        ------
-        KeyError
-            Raised if there is no frame with this name.
-        """
-        for key in keys:
-            begin, length = self._offsets_and_lengths[key]
-            self._file.seek(begin)
-            yield self._file.read(length)
-
-    def keep_only(self, keys: Iterable[str]) -> None:
-        """Drop all other frames. The file shrinks only when no frame is left, as after a night."""
-        kept = set(keys)
-        self._offsets_and_lengths = select_keys(self._offsets_and_lengths, kept)
-        if not self._offsets_and_lengths:
-            self._file.truncate(0)
+def choose_shown(exposures: Sequence[int]) -> Sequence[int]:
+    """Return the newest exposures that fit into a movie. The first one seldom changes, because all is then encoded again."""
+    n_dropped = math.ceil(max(len(exposures) - MAX_FRAMES, 0) / N_DROPPED_AT_ONCE) * N_DROPPED_AT_ONCE
+    return exposures[n_dropped:]
 
 
-def encode_movie(frames: Iterable[bytes], *, frames_per_s: int) -> bytes:
-    """Return a movie of frames as MP4, which can play while it loads.
+def name_frame(mosaic_key: str, caption: str) -> str:
+    """Return a short name that differs between frames with another mosaic or caption."""
+    return hashlib.blake2b(f"{mosaic_key} {caption}".encode(errors="replace"), digest_size=6).hexdigest()
+
+
+def update_movie(stored: bytes | None, makers: Mapping[str, FrameMaker]) -> tuple[bytes | None, list[str]]:
+    """Return an MP4 movie of some frames, and the names of those that it has; None if it would have none.
 
     Parameters
     ----------
-    frames
-        Encoded pictures of one size, as from `encode_frame`; read one at a time.
-
-    Raises
-    ------
-    ValueError
-        Raised if there are no frames.
+    stored
+        An earlier result, which is returned if nothing has changed.
+    makers
+        By name and in order, the functions that return each frame, or None if it must be left out.
     """
-    pictures = (
-        np.asarray(cv2.imdecode(np.frombuffer(frame, np.uint8), cv2.IMREAD_GRAYSCALE), np.uint8) for frame in frames
-    )
-    return encode(
-        pictures,
-        height=MAX_FRAME_SIDE_PX + CAPTION_HEIGHT_PX,
-        width=MAX_FRAME_SIDE_PX,
-        frames_per_s=frames_per_s,
-        quality=24,
-    )
+    stored_names = read_comment(stored).split() if stored else []
+    n_same, wanted = 0, deque(makers)
+    while wanted:
+        if stored_names[n_same : n_same + 1] == [wanted[0]]:
+            n_same += 1
+        elif makers[wanted[0]]() is not None:
+            break
+        wanted.popleft()
+    if not wanted and n_same == len(stored_names):
+        return stored if n_same else None, stored_names
 
+    # A change inside the movie needs a cut at a key frame.
+    n_kept = n_same if n_same == len(stored_names) or not stored else find_key_frame(stored, n_same)
+    names = stored_names[:n_kept]
+    parts = [(stored, n_kept)] if stored and n_kept else []
 
-def encode_frame(frame: NDArray[np.uint8]) -> bytes:
-    """Encode a frame for storage, at about a tenth of its size in memory."""
-    return bytes(cv2.imencode(".jpg", frame, [cv2.IMWRITE_JPEG_QUALITY, 92])[1].tobytes())
+    def make_frames() -> Iterator[NDArray[np.uint8]]:
+        for name in (*stored_names[n_kept:n_same], *wanted):
+            if (frame := makers[name]()) is not None:
+                names.append(name)
+                yield frame
+
+    frames = make_frames()
+    if (first := next(frames, None)) is not None:
+        height, width = first.shape
+        new = encode(chain([first], frames), height=height, width=width, frames_per_s=MIN_FRAME_RATE, quality=QUALITY)
+        parts.append((new, len(names) - n_kept))
+    if not parts:
+        return None, []
+
+    try:
+        return join(parts, frames_per_s=choose_frame_rate(len(names)), comment=" ".join(names)), names
+    except IncompatibleMoviesError:  # The encoder has been upgraded.
+        return update_movie(None, makers)

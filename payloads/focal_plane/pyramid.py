@@ -17,7 +17,6 @@ from pydantic import ConfigDict, Field, ValidationError
 
 from payloads.focal_plane.mosaic import BINNING, MAX_UNTILED_SIDE_PX, downsample_by_two, to_jpeg
 from payloads.focal_plane.stretch import BACKGROUND_GREY, Stretch
-from rapid.base.text.stored_records import read_record
 from rapid.definitions.camera.geometry import extent_mm
 from rapid.definitions.camera.models import Camera
 from rapid.documents import Model
@@ -145,7 +144,7 @@ class Pyramid:
     def __init__(self, data: bytes) -> None:
         try:
             self._archive = zipfile.ZipFile(io.BytesIO(data))
-            self.info = read_record(PyramidInfo, self._archive.read(INFO_FILE))
+            self.info = PyramidInfo.model_validate_json(self._archive.read(INFO_FILE))
         except (zipfile.BadZipFile, KeyError, ValidationError, EOFError) as error:
             raise StoreError(f"not a tile pyramid: {error}") from error
         self._names = frozenset(self._archive.namelist())

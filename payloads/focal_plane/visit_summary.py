@@ -7,7 +7,7 @@ import math
 from collections.abc import Iterable
 from typing import Any
 
-from payloads.focal_plane.ecsv import Column, format_ecsv
+from payloads.focal_plane.ecsv import EcsvColumn, format_ecsv
 from payloads.focal_plane.sky_angles import find_zenith_direction
 from payloads.measured import MeasuredDetector, MeasuredExposure, Metric
 from rapid.definitions.camera.models import Camera
@@ -49,13 +49,13 @@ def make_visit_summary(camera: Camera, summary: MeasuredExposure, results: Itera
     metrics = [by_detector.get(detector_id, {}) if status.state == "finished" else {} for detector_id, status in rows]
     detectors = [camera.by_id.get(detector_id) for detector_id, _ in rows]
     columns = {
-        "detector": Column("int64", [detector_id for detector_id, _ in rows]),
-        "detector_name": Column("string", [detector.name if detector else "" for detector in detectors]),
-        "detector_type": Column("string", [detector.purpose.value if detector else "" for detector in detectors]),
+        "detector": EcsvColumn("int64", [detector_id for detector_id, _ in rows]),
+        "detector_name": EcsvColumn("string", [detector.name if detector else "" for detector in detectors]),
+        "detector_type": EcsvColumn("string", [detector.purpose.value if detector else "" for detector in detectors]),
         "x_mm": _make_masked_column("x_mm", [detector.x_mm if detector else None for detector in detectors]),
         "y_mm": _make_masked_column("y_mm", [detector.y_mm if detector else None for detector in detectors]),
-        "state": Column("string", [status.state.value for _, status in rows]),
-        "reason": Column("string", [_single_line(status.reason or "") for _, status in rows]),
+        "state": EcsvColumn("string", [status.state.value for _, status in rows]),
+        "reason": EcsvColumn("string", [_single_line(status.reason or "") for _, status in rows]),
     }
     for key in sorted({key for row_metrics in metrics for key in row_metrics} - columns.keys()):
         columns[key] = _make_masked_column(key, [row_metrics.get(key) for row_metrics in metrics])
@@ -84,15 +84,15 @@ def _make_table_metadata(camera: Camera, summary: MeasuredExposure) -> dict[str,
     }
 
 
-def _make_masked_column(name: str, values: list[Metric]) -> Column:
+def _make_masked_column(name: str, values: list[Metric]) -> EcsvColumn:
     """Return values as a column of the narrowest type that holds them. Missing and non-finite values are masked."""
     values = [None if isinstance(value, float) and not math.isfinite(value) else value for value in values]
     types = {type(value) for value in values if value is not None}
     if types == {bool}:
-        return Column("bool", values)
+        return EcsvColumn("bool", values)
     if types <= {int, float}:
-        return Column("int64" if types == {int} else "float64", values, find_unit(name))
-    return Column("string", [value if value is None else _single_line(str(value)) for value in values])
+        return EcsvColumn("int64" if types == {int} else "float64", values, find_unit(name))
+    return EcsvColumn("string", [value if value is None else _single_line(str(value)) for value in values])
 
 
 def _single_line(text: str) -> str:

@@ -53,7 +53,7 @@ class FocusAction(StrEnum):
 
 
 @dataclass(frozen=True, kw_only=True)
-class Advice:
+class FocuserAdvice:
     """The advice after the newest exposure. Positions are in the focuser's unit.
 
     Attributes
@@ -253,14 +253,16 @@ def advise(
     *,
     physical_filter: str | None = None,
     temperature_c: float | None = None,
-) -> Advice:
+) -> FocuserAdvice:
     """Return the advice for the next exposure; by default for the filter and the temperature of the newest one."""
     if not night.points:
-        return Advice(action=FocusAction.SWEEP, message="No exposure of this night has a position of the focuser.")
+        return FocuserAdvice(
+            action=FocusAction.SWEEP, message="No exposure of this night has a position of the focuser."
+        )
     newest, follower = _without_elongation(night.points[-1]), _Follower(night, model)
     physical_filter = newest.physical_filter if physical_filter is None else physical_filter
     temperature_c = newest.temperature_c if temperature_c is None else temperature_c
-    unknown = Advice(action=FocusAction.SWEEP, message="", current_position=newest.position)
+    unknown = FocuserAdvice(action=FocusAction.SWEEP, message="", current_position=newest.position)
     is_same_filter = physical_filter == newest.physical_filter
     sweep = night.sweep_by_exposure.get(newest.exposure_id)
     if sweep is not None and sweep.best is None and is_same_filter:
@@ -302,7 +304,7 @@ def advise(
     )
 
 
-def _is_counter_reset(advice: Advice, unit: FocuserUnit) -> bool:
+def _is_counter_reset(advice: FocuserAdvice, unit: FocuserUnit) -> bool:
     """Return whether a move spans much of the focuser's travel, although the stars show no large defocus."""
     current, best = advice.current_position or 0.0, advice.position or 0.0
     is_far = abs(current - best) > MAX_COUNTER_FRACTION * max(abs(current), abs(best))

@@ -143,6 +143,21 @@ def convert_to_focuser_unit(metrics: Mapping[str, Metric], focuser: FocusKey | N
     }
 
 
+def choose_sweep(summaries: Sequence[MeasuredExposure], camera: Camera) -> tuple[Sweep, int]:
+    """Return the last sweep among some exposures that has enough points, and the number of their sweeps.
+
+    Raises
+    ------
+    PayloadError
+        Raised if no exposure has a focus position and a FWHM.
+    """
+    sweeps = split_into_sweeps(sorted(summaries, key=attrgetter("exposure")), camera)
+    sweep = max(reversed(sweeps), key=lambda sweep: min(len(sweep.fitted_points), MIN_SWEEP_POINTS), default=None)
+    if sweep is None or not sweep.fitted_points:
+        raise PayloadError("no exposure of the sweep has both a focus position (FOCUSZ) and a FWHM")
+    return sweep, len(sweeps)
+
+
 def fit_sweep(summaries: Sequence[MeasuredExposure]) -> dict[str, Metric]:
     """Return best focus of a sweep with its error. Of several sweeps, the last one that has enough points is fitted.
 
@@ -161,11 +176,7 @@ def fit_sweep(summaries: Sequence[MeasuredExposure]) -> dict[str, Metric]:
         minimum.
     """
     camera = load_camera(summaries[0].camera)
-    sweeps = split_into_sweeps(sorted(summaries, key=attrgetter("exposure")), camera)
-    sweep = max(reversed(sweeps), key=lambda sweep: min(len(sweep.fitted_points), MIN_SWEEP_POINTS), default=None)
-    if sweep is None or not sweep.fitted_points:
-        raise PayloadError("no exposure of the sweep has both a focus position (FOCUSZ) and a FWHM")
-
+    sweep, n_sweeps = choose_sweep(summaries, camera)
     points = SweepPoints.from_sweep(sweep, camera)
     try:
         fit = points.fit()
@@ -173,8 +184,8 @@ def fit_sweep(summaries: Sequence[MeasuredExposure]) -> dict[str, Metric]:
         raise PayloadError(str(error)) from error
 
     note: dict[str, Metric] = {}
-    if len(sweeps) > 1:
-        note["focus_note"] = f"of {len(sweeps)} sweeps, this is from {points.exposures[0]} to {points.exposures[-1]}"
+    if n_sweeps > 1:
+        note["focus_note"] = f"of {n_sweeps} sweeps, this is from {points.exposures[0]} to {points.exposures[-1]}"
     return note | {
         "best_focus_mm": fit.best_focus_mm,
         "best_focus_error_mm": fit.total_error_mm,

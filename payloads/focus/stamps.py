@@ -140,6 +140,6 @@ def _read_donut(header: "fits.Header", image: NDArray[np.float32]) -> FittedDonu
         x=header["X"],
         y=header["Y"],
         fwhm_arcsec=header["FWHM"],
-        # Version 0.2.0 wrote no term beyond Z22. The terms are only the start values of the joint fit.
+        # A file may have no term beyond Z22. The terms are only the start values of the joint fit.
         zernikes_um=np.array([header.get(f"Z{j}", 0.0) for j in NOLL_INDICES], dtype=np.float64),
     )

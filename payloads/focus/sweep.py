@@ -69,6 +69,8 @@ class FocusFit:
         The uncertainty to report. It allows for a scatter that is underestimated and for a curve that is lopsided.
     depth_mm
         The depth of focus: the distance from best focus at which the FWHM has grown by a factor of √2.
+    slope_error_fraction
+        The relative error of the slope k, with an allowance for a scatter that is underestimated.
     """
 
     best_focus_mm: float
@@ -85,6 +87,7 @@ class FocusFit:
     is_bracketed: bool = False
     total_error_mm: float = 0.0
     depth_mm: float = 0.0
+    slope_error_fraction: float = 0.0
 
     def fwhm_at(self, z_mm: ArrayLike) -> NDArray[np.float64]:
         """Return the curve [arcsec]; 0 where it is below zero."""
@@ -228,6 +231,7 @@ def fit_focus_sweep(z_mm: ArrayLike, fwhm_arcsec: ArrayLike) -> FocusFit:
         ),
         total_error_mm=math.hypot(likely_error_mm, FLAT_BOTTOM_DEPTHS * depth_mm),
         depth_mm=depth_mm,
+        slope_error_fraction=max(likely_scatter, scatter or 0.0) * math.sqrt(solution.covariance[0, 0]) / (2.0 * a),
         best_fwhm_arcsec=best_fwhm,
         best_fwhm_error_arcsec=None
         if best_fwhm is None

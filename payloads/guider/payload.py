@@ -13,7 +13,7 @@ from payloads.guider.movie import cut_out_star, make_movie
 from payloads.guider.view import StampView
 from payloads.plugin import Frame, Metric, PayloadConfig, ProductFile
 from payloads.quantiles import median
-from payloads.raw.guider import Stamp, read_stamps
+from payloads.raw.guider import GuiderStamp, read_stamps
 from rapid.definitions.exposure.fits_header import scan
 from rapid.errors import PayloadError
 
@@ -84,7 +84,7 @@ class GuiderTrend:
         return [star if star is not None and star.snr >= self.config.min_snr else None for star in measured]
 
 
-def read_stamp_times(stamps: list[Stamp]) -> NDArray[np.float64] | None:
+def read_stamp_times(stamps: list[GuiderStamp]) -> NDArray[np.float64] | None:
     """Return the times of stamps, in seconds after the first; None if a time is missing or in another format."""
     if len({type(stamp.time) is str for stamp in stamps}) > 1:
         return None  # some times are numbers of days, and others are date strings

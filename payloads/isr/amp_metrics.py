@@ -8,6 +8,7 @@ from numpy.typing import NDArray
 
 from payloads import quantiles
 from payloads.isr.amp_mask import find_saturated_amps, mask_amp, mask_unlit_region
+from payloads.isr.colours import make_grey
 from payloads.isr.dead_amps import DEAD_LEVEL_E, find_dead_amps, is_illuminated
 from payloads.isr.inputs import (
     BAD_COUNT_INDEX,
@@ -38,8 +39,10 @@ def measure_amps(frame: Frame, inputs: IsrInputs, planes: IsrPlanes, excluded_am
     medians, stdevs, read_noises = np.full((3, len(layout.names)), np.nan)
     overscan_statistics = measure_levels(planes.serial_levels[:, imaging_box.y0 : imaging_box.y1])
     parallel_overscan_medians = quantiles.medians(planes.parallel_levels)
+    has_colours = frame.has_colour_filters and frame.info.image_type.is_calibration
+    grey_image = make_grey(planes.image) if has_colours else planes.image
     for index, amp_name in enumerate(layout.names):
-        statistics = measure_region(planes.image, planes.mask, layout.region(index))
+        statistics = measure_region(grey_image, planes.mask, layout.region(index))
         overscan = overscan_statistics[index] if inputs.serial_overscan else None
         noise = float(planes.overscan_noise[index] * gains[index] / noise_bias_factors[amp_name])
         amp_metrics: dict[str, Metric] = {

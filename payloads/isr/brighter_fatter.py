@@ -1,7 +1,7 @@
 """Correct the brighter-fatter effect: return charge that bright pixels pushed into their neighbours.
 
 Charge already collected distorts the electric field, so later electrons of a bright star land slightly farther out.
-After Coulton et al. (2018), the field is the gradient of the image convolved with a kernel, and to first order
+After Coulton et al. (2018, AJ 155, 258), the field is the gradient of the image convolved with a kernel, and to first order
 
     true = measured + 1/2 div(true grad(kernel * true)),
 

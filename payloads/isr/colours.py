@@ -1,7 +1,10 @@
-"""Equalise the sky level under the Bayer filters of a one-shot colour camera, so that the sky has no pattern."""
+"""Remove the pattern of a colour sensor's Bayer filters from the background, so that no statistic mixes colours.
 
-from collections.abc import Mapping
-from typing import Any
+The payload ``isr`` does so in the image of the sky itself. A calibration exposure keeps its pattern for the master, and is
+measured on a copy. `payloads.quality.white_balance` does the same for starlight.
+"""
+
+from itertools import product
 
 import cv2
 import numpy as np
@@ -9,23 +12,10 @@ from numpy.typing import NDArray
 
 from payloads.kernel import kernel
 
-BAYER_KEYS = ("BAYERPAT", "COLORTYP", "CFAPATTN", "CFA_PAT", "CFA", "BAYER", "FILTER")
-"""Header keys with the order of the filters: RGGB, GBRG, ..."""
-
 CELL_PX = 32
 """Side of the square cells in which the sky level of each colour is measured, in pixels of that colour."""
-
-
-def has_colour_filters(header: Mapping[str, Any]) -> bool:
-    """Return whether a header describes a colour filter array.
-
-    Examples
-    --------
-    >>> has_colour_filters({"BAYERPAT": "RGGB"}), has_colour_filters({"COLORTYP": "mono"}), has_colour_filters({})
-    (True, False, False)
-    """
-    values = (str(header.get(key) or "").strip().upper() for key in BAYER_KEYS)
-    return any(len(pattern) == 4 and set(pattern) == {"R", "G", "B"} for pattern in values)
+MIN_MARGIN_PX = 10
+"""Width from which an area of zeros is a margin, and not a sky that was cut off at zero."""
 
 
 def grey_sample(image: NDArray[np.float32]) -> NDArray[np.float32]:
@@ -70,11 +60,25 @@ def _subtract_rows(image: NDArray[np.float32], levels: NDArray[np.float32]) -> N
             row[x] -= lower[x] + fraction * (upper[x] - lower[x])
 
 
+def _find_empty_blocks(image: NDArray[np.float32]) -> NDArray[np.bool_] | None:
+    """Return the pixels of a margin whose green pixels are all zero; None without one. It has no colour to subtract."""
+    ends = slice(MIN_MARGIN_PX), slice(-MIN_MARGIN_PX, None)
+    for diagonal in (((0, 0), (1, 1)), ((0, 1), (1, 0))):
+        corners = (image[rows, columns] for rows, columns in product(ends, repeat=2))
+        if any(not any(corner[row::2, column::2].any() for row, column in diagonal) for corner in corners):
+            is_zero = np.logical_and(*(image[row::2, column::2] == 0.0 for row, column in diagonal))
+            element = np.ones((MIN_MARGIN_PX // 2,) * 2, np.uint8)
+            is_empty = cv2.morphologyEx(is_zero.view(np.uint8), cv2.MORPH_OPEN, element) > 0
+            return np.asarray(is_empty.repeat(2, axis=0).repeat(2, axis=1))
+    return None
+
+
 def equalise_colour_levels(image: NDArray[np.float32]) -> None:
     """Subtract the colour of the sky in place, so that the four pixels of a 2x2 Bayer block have the same sky level."""
     height, width = (side // 2 for side in image.shape)
     if not (height and width):
         return
+    margin = _find_empty_blocks(image[: 2 * height, : 2 * width])
     n_rows, n_columns = max(1, height // CELL_PX), max(1, width // CELL_PX)
     rows = np.zeros((2, n_rows, 2 * width), np.float32)
     _average_rows(image, rows)
@@ -88,3 +92,18 @@ def equalise_colour_levels(image: NDArray[np.float32]) -> None:
     for plane, sky_level in zip(colour_planes, sky_levels, strict=True):
         plane[...] = cv2.resize(sky_level - mean_level, (width, n_rows), interpolation=cv2.INTER_LINEAR)
     _subtract_rows(image, rows)
+    if margin is not None:
+        image[: 2 * height, : 2 * width][margin] = 0.0
+
+
+def make_grey(image: NDArray[np.float32]) -> NDArray[np.float32]:
+    """Return a copy of an image in which all colours have their mean level, and keep their noise. NaN stays as it is."""
+    is_finite = np.isfinite(image)
+    grey = np.where(is_finite, image, np.float32(0))
+    if not is_finite.all():
+        for row, column in np.ndindex(2, 2):
+            plane, is_valid = grey[row::2, column::2], is_finite[row::2, column::2]
+            plane[~is_valid] = plane.sum(dtype=np.float64) / max(np.count_nonzero(is_valid), 1)
+    equalise_colour_levels(grey)
+    np.copyto(grey, image, where=~is_finite)
+    return grey

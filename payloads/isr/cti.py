@@ -1,7 +1,7 @@
 """Correct serial charge transfer inefficiency (CTI): charge left behind in the serial register or the output.
 
-There are two effects, with parameters for each amp, after Snyder & Roodman (2021), simplified so that one pass along a
-row inverts them exactly:
+There are two effects, with parameters for each amp, after Snyder et al. (2021, JATIS 7, 048002). They are simplified so
+that one pass along a row inverts them exactly:
 
 * transfer: at each of its n shifts, a pixel leaves the fraction ``cti`` behind, which arrives with the next pixel. So
 pixel x keeps ``1 - n cti`` of its charge and gets ``(n - 1) cti`` of its predecessor's. (Charge that falls back twice

@@ -17,7 +17,7 @@ from payloads.isr.inputs import IsrInputs, IsrPlanes
 from payloads.isr.overscan_noise import measure_parallel_noise
 from payloads.isr.pixel_sample import Sample, SampleGrid, read_counts
 from payloads.isr.pixel_values import interpret_level, scale_to_counts
-from payloads.isr.readout import Readout, read_float_segments, read_segments
+from payloads.isr.readout import ReadoutPixels, read_float_segments, read_segments
 from payloads.isr.steps import place_amps, run_steps
 from payloads.isr.strips import segment_rows
 from payloads.plugin import Frame
@@ -45,12 +45,16 @@ class DecodedReadout:
 
     inputs: IsrInputs
     planes: IsrPlanes
-    readout: Readout
+    readout: ReadoutPixels
+
+    @property
+    def counts(self) -> NDArray[Any]:
+        """The counts of the image, in the order in which each amplifier has read its rows [ADU]."""
+        return self.readout.values
 
     def read_counts(self, grid: SampleGrid) -> Sample:
         """Return a sample of the counts above the overscan [ADU]."""
-        counts = self.readout.values
-        return read_counts(grid, counts=counts, inputs=self.inputs, planes=self.planes, is_in_readout_order=True)
+        return read_counts(grid, counts=self.counts, inputs=self.inputs, planes=self.planes, is_in_readout_order=True)
 
     def calibrate(self, inputs: IsrInputs, frame: Frame) -> tuple[IsrInputs, IsrPlanes]:
         """Apply corrections, and return them with their result."""
@@ -114,7 +118,7 @@ def decode_raw(segments: UndecodedSegments, inputs: IsrInputs, frame: Frame) -> 
 
 
 def _read_for_fused_kernels(
-    segments: UndecodedSegments, inputs: IsrInputs, readout: Readout, *, rows: NDArray[Any] | None
+    segments: UndecodedSegments, inputs: IsrInputs, readout: ReadoutPixels, *, rows: NDArray[Any] | None
 ) -> bool:
     """Fill ``readout``; return False if the kernels cannot take the raw."""
     # The kernels for these corrections do not expect values that are not finite.

@@ -21,7 +21,7 @@ from payloads.isr.overscan import (
     make_decrosstalk_matrix,
     measure_serial_overscan,
 )
-from payloads.isr.readout import Readout, parallel_shape, read_stack, serial_shape
+from payloads.isr.readout import ReadoutPixels, parallel_shape, read_stack, serial_shape
 from payloads.isr.sorting import sorting_network
 from payloads.isr.steps import (
     GROW_SATURATED_PX,
@@ -49,7 +49,7 @@ def readonly(values: NDArray | CalibPixels | None, dtype: type, ndim: int) -> ND
 class PlanePool(ArrayPool):
     """Planes and readout buffers that are reused once the previous image has released them."""
 
-    def acquire(self, layout: AmpLayout, raw_height: int, raw_width: int) -> tuple[IsrPlanes, Readout]:
+    def acquire(self, layout: AmpLayout, raw_height: int, raw_width: int) -> tuple[IsrPlanes, ReadoutPixels]:
         """Return planes for one image, and the read-out buffers for them."""
         shape = (layout.height, layout.width)
         n_amps = len(layout.names)
@@ -70,7 +70,7 @@ class PlanePool(ArrayPool):
                 self.array("flagged blocks", block_grid_shape, np.uint8),
             ),
         )
-        readout = Readout(
+        readout = ReadoutPixels(
             counts=planes.image.view(np.int32),
             serial=self.array("serial", serial_shape(layout, raw_height), np.int32),
             parallel=self.array("parallel", parallel_shape(layout), np.int32),
@@ -94,7 +94,7 @@ def calibrate_stack(stack: NDArray[np.int32], inputs: IsrInputs) -> IsrPlanes:
     return planes
 
 
-def _measure_parallel(readout: Readout, inputs: IsrInputs, levels: NDArray[np.float32]) -> NDArray[np.float32]:
+def _measure_parallel(readout: ReadoutPixels, inputs: IsrInputs, levels: NDArray[np.float32]) -> NDArray[np.float32]:
     """Return the parallel overscan level of every column."""
     layout, counts = inputs.layout, readout.counts
     imaging_box = layout.data
@@ -126,7 +126,7 @@ def _measure_parallel(readout: Readout, inputs: IsrInputs, levels: NDArray[np.fl
     )
 
 
-def run_kernels(readout: Readout, inputs: IsrInputs, planes: IsrPlanes) -> None:
+def run_kernels(readout: ReadoutPixels, inputs: IsrInputs, planes: IsrPlanes) -> None:
     """Remove the signature of one detector.
 
     Parameters
@@ -142,7 +142,7 @@ def run_kernels(readout: Readout, inputs: IsrInputs, planes: IsrPlanes) -> None:
     calibrate_readout(readout, inputs, planes)
 
 
-def measure_overscans(readout: Readout, inputs: IsrInputs, planes: IsrPlanes) -> None:
+def measure_overscans(readout: ReadoutPixels, inputs: IsrInputs, planes: IsrPlanes) -> None:
     """Do the first part of `run_kernels`: fill in the overscan levels and their noise. The imaging pixels stay as they are."""
     layout = inputs.layout
     imaging_box = layout.data
@@ -163,7 +163,7 @@ def measure_overscans(readout: Readout, inputs: IsrInputs, planes: IsrPlanes) ->
     planes.parallel_levels[...] = _measure_parallel(readout, inputs, planes.serial_levels) if with_parallel else 0.0
 
 
-def calibrate_readout(readout: Readout, inputs: IsrInputs, planes: IsrPlanes) -> None:
+def calibrate_readout(readout: ReadoutPixels, inputs: IsrInputs, planes: IsrPlanes) -> None:
     """Do the rest of `run_kernels`."""
     layout = inputs.layout
     imaging_box = layout.data

@@ -11,13 +11,8 @@ from numpy.typing import NDArray
 
 from payloads.isr.pixel_values import ELECTRONS, PER_SECOND
 from payloads.plugin import Frame
-from payloads.raw.segments import (
-    SegmentReader,
-    UndecodedSegments,
-    drop_auxiliary_images,
-    image_shape,
-    read_pixels,
-)
+from payloads.raw.pixels import image_shape, read_pixels
+from payloads.raw.segments import SegmentReader, UndecodedSegments, drop_auxiliary_images
 from rapid.definitions.camera.models import Amp, Box, describe_segment
 from rapid.definitions.exposure.fits_header import FitsStructure
 from rapid.definitions.exposure.header_values import HeaderValues

@@ -104,7 +104,7 @@ def measure_serial_overscan(
     Parameters
     ----------
     serial : ndarray of shape (n_amps, n_blocks, n_columns, ROWS_PER_SORT), int32, ADU
-        As in `payloads.isr.readout.Readout`. Each row is sorted in place.
+        As in `payloads.isr.readout.ReadoutPixels`. Each row is sorted in place.
     network : ndarray of shape (n_pairs, 2), int64
         `payloads.isr.sorting.sorting_network` for ``n_columns``.
     y0, y1 : int

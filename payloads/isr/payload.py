@@ -13,15 +13,17 @@ ptc. If the configuration selects them, it also uses crosstalk_quadratic, serial
 
 from collections.abc import Mapping
 from functools import partial
-from typing import ClassVar
+from typing import Any, ClassVar
 
 import numpy as np
+from numpy.typing import NDArray
 
 from payloads.calib_pixels import CalibPixels
 from payloads.isr.amp_metrics import measure_amps
 from payloads.isr.assemble import detector_variant_for_raw
 from payloads.isr.calib_review import CalibReview
-from payloads.isr.colours import equalise_colour_levels, has_colour_filters
+from payloads.isr.colour_filters import names_colour_filters, shows_colour_filters
+from payloads.isr.colours import equalise_colour_levels
 from payloads.isr.config import IsrConfig
 from payloads.isr.corrections import IsrInputsBuilder
 from payloads.isr.cosmic_rays import find_cosmic_rays
@@ -39,17 +41,22 @@ from payloads.isr.steps import run_steps
 from payloads.isr.strips import full_frame_reason, restrict_inputs_to_strips
 from payloads.plugin import Calibs, Frame, NoCalibs
 from payloads.raw.guider import measure_stamps
+from payloads.raw.planes import count_planes
 from payloads.raw.segments import UndecodedSegments
 from payloads.row_strips import RowStrips
 from rapid.definitions.camera.models import Amp, Box
 from rapid.definitions.exposure.fits_header import FitsStructure, scan
 from rapid.definitions.exposure.masters import BIAS_ALREADY_SUBTRACTED
+from rapid.definitions.exposure.models import ImageType
 from rapid.errors import PayloadError
 
 __all__ = ["Isr", "IsrConfig"]
 
 COUNT_METRICS = ("n_saturated", "n_suspect", "n_bad", "n_cosmic_rays", "n_cosmic_ray_px")
 """Metrics that are counts, and so scale with the number of rows."""
+
+ZERO_ROW_STEP = 15
+"""Step between the rows of a bias in which zeros are counted. It is odd, so that all colours count."""
 
 
 class Isr:
@@ -102,6 +109,7 @@ class Isr:
             return
         frame.detector = detector_variant_for_raw(structure, frame)
         segments = UndecodedSegments(structure, frame.detector)
+        frame.metrics.update(count_planes(structure))
         offered_calibs = frame.calibs
         inputs, planes = self._calibrate(frame, segments)
         self._finish(frame, inputs, planes, self._inputs_builder.find_excluded_amps(frame))
@@ -134,6 +142,8 @@ class Isr:
 
         decoded = decode_raw(segments, make_inputs(frame), frame)
 
+        _inspect_counts(frame, decoded.counts)
+
         inputs = decoded.inputs
         if self.config.gain:
             inputs = CalibReview(frame, make_inputs, decoded.read_counts).run(inputs)
@@ -148,13 +158,15 @@ class Isr:
             frame.applied.append(BIAS_ALREADY_SUBTRACTED)
         inputs = self._inputs_builder.make_master_inputs(frame, master.amps)
         frame.calibs = calibs
-        self._finish(frame, inputs, run_steps(master.segments, inputs), {})
+        planes = run_steps(master.segments, inputs)
+        _decide_colour_filters(frame, planes.image)
+        self._finish(frame, inputs, planes, {})
         frame.metrics["is_imported"] = 1
 
     def _finish(self, frame: Frame, inputs: IsrInputs, planes: IsrPlanes, excluded: Mapping[str, str]) -> None:
         """Apply the optional steps, and put the planes and their metrics into the frame."""
         frame.unit = "electron" if self.config.gain else "ADU"
-        if has_colour_filters(frame.header) and not frame.info.image_type.is_calibration:
+        if frame.has_colour_filters and not frame.info.image_type.is_calibration:
             equalise_colour_levels(planes.image)  # the means of the blocks stay the same
             frame.applied.append("colours")
         apply_optional_steps(frame, inputs, planes, self.config, buffers.scratch, excluded=excluded)
@@ -183,3 +195,16 @@ class Isr:
         if reason := full_frame_reason(frame, strips, planes):
             frame.use_all_rows()
             frame.metrics["all_rows_note"] = reason
+
+
+def _inspect_counts(frame: Frame, counts: NDArray[Any]) -> None:
+    """Record what the calibs would hide: colour filters, and the pixels of a bias that the converter has cut off."""
+    _decide_colour_filters(frame, counts)
+    if frame.info.image_type is ImageType.BIAS:
+        frame.metrics["zero_px_fraction"] = float(np.mean(counts[::ZERO_ROW_STEP] == 0))
+
+
+def _decide_colour_filters(frame: Frame, counts: NDArray[Any]) -> None:
+    # Colour sensors are stored as one amplifier. The pattern of several would change its phase from one to the next.
+    may_show_pattern = len(frame.detector.amps) == 1
+    frame.has_colour_filters = names_colour_filters(frame.header) or (may_show_pattern and shows_colour_filters(counts))

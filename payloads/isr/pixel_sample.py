@@ -67,14 +67,17 @@ class SampleGrid:
         )
 
     def measure_levels(self, sample: Sample) -> Sample:
-        """Return the median of each cell, as an image. It is NaN if most of the cell's pixels are."""
-        cells = sample.reshape(len(self.rows) // ROWS_PER_CELL, ROWS_PER_CELL, -1, self.cell_width).swapaxes(1, 2)
-        size = ROWS_PER_CELL * self.cell_width
+        """Return the level of each cell, as an image. It is NaN if most of the cell's pixels are.
+
+        Even and odd columns have their own medians. A common one would fall into the gap between two colours.
+        """
+        n_down, size = len(self.rows) // ROWS_PER_CELL, ROWS_PER_CELL * self.cell_width // 2
+        cells = sample.reshape(n_down, ROWS_PER_CELL, -1, self.cell_width // 2, 2).transpose(0, 2, 4, 1, 3)
         pixels = np.sort(cells.reshape(-1, size), axis=1)  # NaN comes last.
         n_valid, cell = size - np.isnan(pixels).sum(axis=1), np.arange(len(pixels))
-        levels: Sample = np.float32(0.5) * (pixels[cell, (n_valid - 1) // 2] + pixels[cell, n_valid // 2])
+        levels = np.float32(0.5) * (pixels[cell, (n_valid - 1) // 2] + pixels[cell, n_valid // 2])
         levels[2 * n_valid <= size] = np.nan
-        return levels.reshape(cells.shape[:2])
+        return np.asarray(levels.reshape(n_down, -1, 2).mean(axis=2), dtype=np.float32)
 
     def sharpen(self, sample: Sample) -> Sample:
         """Return each pixel minus the mean of its two neighbours in the row that have the same colour."""

@@ -16,7 +16,8 @@ from payloads.isr.inputs import AmpLayout
 from payloads.isr.streaming import stream_row
 from payloads.kernel import kernel
 from payloads.raw import rice
-from payloads.raw.segments import StoredCounts, UndecodedSegments
+from payloads.raw.pixels import StoredCounts
+from payloads.raw.segments import UndecodedSegments
 from payloads.vectors import N_LANES, convert, load, prefetch, store, swap_bytes, transpose
 
 ROWS_PER_SORT = 64
@@ -24,7 +25,7 @@ ROWS_PER_SORT = 64
 
 
 @dataclass
-class Readout:
+class ReadoutPixels:
     """The decoded pixel values of one raw, split into imaging pixels and overscans.
 
     Attributes
@@ -59,13 +60,13 @@ class Readout:
 
 
 def serial_shape(layout: AmpLayout, raw_height: int) -> tuple[int, int, int, int]:
-    """Return the shape of `Readout.serial`."""
+    """Return the shape of `ReadoutPixels.serial`."""
     n_columns = layout.serial_columns[1] - layout.serial_columns[0] if layout.serial_columns else 0
     return len(layout.names), -(-raw_height // ROWS_PER_SORT), n_columns, ROWS_PER_SORT
 
 
 def parallel_shape(layout: AmpLayout) -> tuple[int, int, int]:
-    """Return the shape of `Readout.parallel`."""
+    """Return the shape of `ReadoutPixels.parallel`."""
     n_rows = layout.parallel_rows[1] - layout.parallel_rows[0] if layout.parallel_rows else 0
     return len(layout.names), n_rows, layout.data.width
 
@@ -109,7 +110,7 @@ def _store_rows(
 ) -> None:
     """Copy rows of a segment into the image and overscan buffers, adding the FITS offset ``bzero``.
 
-    The rows must be in one block of `Readout.serial`.
+    The rows must be in one block of `ReadoutPixels.serial`.
     """
     x0, width = geometry[0], geometry[2]
     next_rows = (-1 if geometry[6] != 0 else 1) * rows.shape[0] * counts.shape[1]
@@ -201,7 +202,9 @@ def _decode_words(
         _store_rows(chunk, first, geometry, bzero, counts, serial, parallel)
 
 
-def read_stored(stored: StoredCounts, layout: AmpLayout, amp: int, out: Readout, rows: NDArray[np.intp] | None) -> None:
+def read_stored(
+    stored: StoredCounts, layout: AmpLayout, amp: int, out: ReadoutPixels, rows: NDArray[np.intp] | None
+) -> None:
     """Copy an uncompressed segment that is at least `N_LANES` wide, as `read_segments` does. Floats keep their bits."""
     words = stored.values.view(np.int32 if stored.is_float else stored.values.dtype.newbyteorder("="))
     row_indices = np.arange(len(words)) if rows is None else rows
@@ -210,7 +213,7 @@ def read_stored(stored: StoredCounts, layout: AmpLayout, amp: int, out: Readout,
 
 
 def read_float_segments(
-    segments: UndecodedSegments, layout: AmpLayout, out: Readout, *, rows: NDArray[np.intp] | None = None
+    segments: UndecodedSegments, layout: AmpLayout, out: ReadoutPixels, *, rows: NDArray[np.intp] | None = None
 ) -> bool:
     """Do the same as `read_segments` for uncompressed float32 images without overscans; return False for any other."""
     if layout.serial_columns or layout.parallel_rows or segments.shape[1] < N_LANES:
@@ -222,7 +225,7 @@ def read_float_segments(
     return out.is_float
 
 
-def read_stack(stack: NDArray[np.int32], layout: AmpLayout, out: Readout) -> None:
+def read_stack(stack: NDArray[np.int32], layout: AmpLayout, out: ReadoutPixels) -> None:
     """Copy a decoded raw.
 
     Parameters
@@ -240,7 +243,7 @@ def read_stack(stack: NDArray[np.int32], layout: AmpLayout, out: Readout) -> Non
 def read_segments(
     segments: UndecodedSegments,
     layout: AmpLayout,
-    out: Readout,
+    out: ReadoutPixels,
     scratch: ArrayPool,
     *,
     rows: NDArray[np.intp] | None = None,

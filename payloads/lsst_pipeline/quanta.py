@@ -55,7 +55,7 @@ INGEST_POLL_INTERVAL_S = 1.0
 
 
 @dataclass
-class Outputs:
+class PipelineOutputs:
     """The outputs of one run of a pipeline.
 
     Attributes
@@ -267,7 +267,9 @@ class RepositoryPipeline:
         dataset_types = {dataset_type.name: dataset_type for dataset_type in registered} | self._upstream.output_types
         graph.resolve(dimensions=self._butler.dimensions, dataset_types=dataset_types)
 
-    def run(self, target: PipelineTarget, *, wait_s: float = 0.0, products: JobProducts | None = None) -> Outputs:
+    def run(
+        self, target: PipelineTarget, *, wait_s: float = 0.0, products: JobProducts | None = None
+    ) -> PipelineOutputs:
         """Run the pipeline on a detector's exposure or a whole exposure, and on the partners that its tasks need.
 
         Parameters
@@ -290,8 +292,8 @@ class RepositoryPipeline:
             build_quanta = partial(self._build_quanta, products=products, resources=resources)
             return self._run_quanta(target, *self._wait_for_quanta(target, wait_s, build_quanta))
 
-    def _run_quanta(self, target: PipelineTarget, scope: RunScope, quanta: list[tuple[Any, Any]]) -> Outputs:
-        outputs = Outputs(final_types=tuple(list_final_types(self._graph)), scope=scope, warning=self._warning)
+    def _run_quanta(self, target: PipelineTarget, scope: RunScope, quanta: list[tuple[Any, Any]]) -> PipelineOutputs:
+        outputs = PipelineOutputs(final_types=tuple(list_final_types(self._graph)), scope=scope, warning=self._warning)
         is_shared = target.detector is not None and scope.has_partners
         unavailable_dataset_ids: set[Any] = set()
         try:
@@ -404,7 +406,7 @@ class RepositoryPipeline:
         refs = (ref for refs in quantum.outputs.values() for ref in refs)
         self._memory_butler.pruneDatasets([ref for ref in refs if ref.datasetType.name != log_name])
 
-    def _execute(self, node: Any, quantum: Any, outputs: Outputs) -> None:
+    def _execute(self, node: Any, quantum: Any, outputs: PipelineOutputs) -> None:
         from lsst.pipe.base import ExecutionResources
         from lsst.pipe.base.single_quantum_executor import SingleQuantumExecutor
 

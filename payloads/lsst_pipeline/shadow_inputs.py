@@ -14,7 +14,6 @@ from payloads.lsst_pipeline.partners import RunScope
 from payloads.lsst_pipeline.pipeline import import_middleware
 from payloads.lsst_pipeline.repository import open_empty_repository
 from payloads.lsst_pipeline.shadow_outputs import INDEX, INDEX_PREFIX, SHADOW_RUN, DatasetCodec, open_codec
-from rapid.base.text.stored_records import read_record
 from rapid.errors import NotFoundError
 
 
@@ -38,7 +37,7 @@ class JobProducts:
         for keys in self.keys.get(exposure, ()):
             for index_key in (key for name, key in keys.items() if name.startswith(INDEX_PREFIX)):
                 with contextlib.suppress(NotFoundError):
-                    for entry in read_record(INDEX, self.read(index_key)):
+                    for entry in INDEX.validate_json(self.read(index_key)):
                         yield entry.dataset_type, entry.data_id, keys[entry.product]
 
 

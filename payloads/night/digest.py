@@ -6,6 +6,7 @@ from collections.abc import Sequence
 
 from pydantic import Field
 
+from payloads.focus.surface_models import TiltEffect
 from payloads.focus.sweep import MIN_SWEEP_POINTS
 from payloads.night.efficiency import list_gaps
 from payloads.night.exposures import NightExposure
@@ -13,7 +14,7 @@ from payloads.night.graded import ReportedExposure, list_reported_exposures
 from payloads.night.models import Gap, LostTime, ReportModel
 from payloads.night.story import Chapter, make_chapters
 from payloads.night.targets import FOCUS_ROW, UNNAMED_ROW, TargetTime, add_up_targets, is_survey
-from payloads.night.totals import Night
+from payloads.night.totals import NightOfExposures
 from payloads.night.wording import format_duration, format_fwhm, format_percent, join_with_and, uncapitalise
 from payloads.verdict.verdict import CauseKind, Judgement
 from rapid.base.runtime.iterables import drop_repeats
@@ -51,7 +52,7 @@ class NightDigest(ReportModel):
         return [exposure for exposure in self.exposures if exposure.grade is Judgement.BAD]
 
 
-def digest_night(night: Night[NightExposure], camera: Camera) -> NightDigest:
+def digest_night(night: NightOfExposures[NightExposure], camera: Camera) -> NightDigest:
     """Return the digest of a night."""
     exposures = list_reported_exposures(night, has_pixel_scale=camera.has_pixel_scale)
     by_program = is_survey(exposures, is_mosaic=len(camera.detectors) > 1)
@@ -82,10 +83,20 @@ def digest_night(night: Night[NightExposure], camera: Camera) -> NightDigest:
         digest.sentences = [f"The night has {pluralize(night.exposures, 'calibration exposure')}, and none of the sky."]
     else:
         digest.sentences = ["No exposures were taken this night."]
+    digest.sentences += _describe_tilt(night, is_wanted=all(exposure.is_for_focus for exposure in exposures))
     return digest
 
 
-def _describe_focus_run(digest: NightDigest, night: Night[NightExposure]) -> list[str]:
+def _describe_tilt(night: NightOfExposures[NightExposure], *, is_wanted: bool) -> list[str]:
+    """Return the result of the night's last sweep on the focal plane, if its tilt matters or ``is_wanted``."""
+    fitted = (exposure for exposure in night.sky if exposure.metrics.get("focus_surface_note"))
+    last = max(fitted, key=lambda exposure: exposure.exposure, default=None)
+    if last is None or not (is_wanted or last.metrics.get("focus_tilt_effect") == TiltEffect.MATTERS):
+        return []
+    return [str(last.metrics["focus_surface_note"])]
+
+
+def _describe_focus_run(digest: NightDigest, night: NightOfExposures[NightExposure]) -> list[str]:
     """Describe a night whose exposures all measured the focus. Their grades say nothing about the night."""
     sentences = [f"A focus run: {pluralize(digest.exposures, 'exposure')} measured the focus."]
     causes = (cause for exposure in night.sky if exposure.verdict is not None for cause in exposure.verdict.causes)
@@ -177,7 +188,7 @@ def _describe_stops(stops: Sequence[Gap]) -> str:
     )
 
 
-def _suggest_setting(digest: NightDigest, night: Night[NightExposure]) -> str:
+def _suggest_setting(digest: NightDigest, night: NightOfExposures[NightExposure]) -> str:
     """Return how to say that a defocus, which has degraded exposures, was intended; empty without one."""
     defocused = [exposure for exposure in night.in_focus if night.find_main_cause(exposure).kind == CauseKind.FOCUS]
     if not any(loss.cause == CauseKind.FOCUS for loss in digest.lost):

@@ -1,5 +1,6 @@
 """The sky exposures of a night as every report lists them: name, grade, reason and the main numbers."""
 
+import statistics
 from datetime import datetime
 
 from pydantic import Field
@@ -15,7 +16,7 @@ from payloads.night.exposures import (
     measured_transparency,
 )
 from payloads.night.models import ReportModel
-from payloads.night.totals import DEGRADED_GRADES, Night, is_for_focus
+from payloads.night.totals import DEGRADED_GRADES, NightOfExposures, is_for_focus
 from payloads.verdict.verdict import Judgement, LimitedQuantity
 from rapid.definitions.exposure.names import name_exposure, short_name_exposure
 
@@ -37,7 +38,9 @@ class ReportedExposure(ReportModel):
     grade: Judgement | None = Field(description="The observer's grade, else the computed one; null without a verdict.")
     cause: str = Field(description="Kind of the main cause if it is Usable or Bad; empty if none was found.")
     reason: str
-    fwhm: float | None = Field(description="In arcseconds, or in pixels if the camera's pixel scale is unknown.")
+    fwhm: float | None = Field(
+        description="In arcseconds, or in pixels of the night's usual binning without a pixel scale."
+    )
     fwhm_limit: float | None = Field(description="The limit that applied to it, converted to its airmass and filter.")
     ellipticity: float | None
     ellipticity_limit: float | None
@@ -46,12 +49,31 @@ class ReportedExposure(ReportModel):
     picture: str | None = Field(description="Key of its mosaic among the products.")
 
 
-def list_reported_exposures(night: Night[NightExposure], *, has_pixel_scale: bool) -> list[ReportedExposure]:
+def list_reported_exposures(night: NightOfExposures[NightExposure], *, has_pixel_scale: bool) -> list[ReportedExposure]:
     """Return the exposures of the sky in the order in which they were taken."""
     exposures = [describe_exposure(exposure, night, has_pixel_scale=has_pixel_scale) for exposure in night.sky]
+    if not has_pixel_scale:
+        exposures = _convert_to_one_binning(exposures, night)
     # A counter may have been set back during the night.
     is_dated = all(exposure.begin is not None for exposure in exposures)
     return sorted(exposures, key=lambda exposure: str(exposure.begin)) if is_dated else exposures
+
+
+def _convert_to_one_binning(
+    exposures: list[ReportedExposure], night: NightOfExposures[NightExposure]
+) -> list[ReportedExposure]:
+    """Return the exposures with their sizes in pixels of the night's median binning, so that they can be compared."""
+    # Without a pixel scale, that of the camera's default mode counts as 1 arcsec.
+    pixel_sizes = [get_number(exposure.info, "pixel_scale_arcsec") or 1.0 for exposure in night.sky]
+    if len(set(pixel_sizes)) < 2:
+        return exposures
+
+    usual_size, converted = statistics.median_low(pixel_sizes), []
+    for exposure, pixel_size in zip(exposures, pixel_sizes, strict=True):
+        sizes = {"fwhm": exposure.fwhm, "fwhm_limit": exposure.fwhm_limit}
+        changes = {name: size * pixel_size / usual_size for name, size in sizes.items() if size}
+        converted.append(exposure.model_copy(update=changes))
+    return converted
 
 
 def measured_fwhm(exposure: NightExposure, *, has_pixel_scale: bool) -> float | None:
@@ -63,7 +85,7 @@ def measured_fwhm(exposure: NightExposure, *, has_pixel_scale: bool) -> float | 
 
 
 def describe_exposure(
-    exposure: NightExposure, night: Night[NightExposure], *, has_pixel_scale: bool
+    exposure: NightExposure, night: NightOfExposures[NightExposure], *, has_pixel_scale: bool
 ) -> ReportedExposure:
     """Return one exposure of a night as the reports list it."""
     metadata, grade = exposure.metadata, night.get_grade(exposure)

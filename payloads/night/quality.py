@@ -1,22 +1,26 @@
 """Compute the distributions and time series of a night's image metrics."""
 
 import statistics
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 from datetime import datetime
 from typing import Any
 
 from payloads.measured import get_number
 from payloads.night.exposures import NightExposure, begin_utc, get_exposure_time, get_filter
 from payloads.night.models import Count, Series, SeriesPoint, Spread
-from payloads.night.totals import Night, is_for_focus
+from payloads.night.totals import NightOfExposures, is_for_focus
+from payloads.verdict.identity_cache import cache_by_identity
 from rapid.definitions.metrics import MetricDescription, metric_catalogue, metric_name_in_summary, unit_to_symbol
 
 
-def get_reported_metrics() -> dict[str, MetricDescription]:
+def get_reported_metrics() -> Mapping[str, MetricDescription]:
     """Return the metrics shown in night reports, keyed by their names in a summary."""
-    return {
-        metric_name_in_summary(name): metric for name, metric in metric_catalogue().items() if metric.report is not None
-    }
+    return _select_reported(metric_catalogue())
+
+
+@cache_by_identity
+def _select_reported(catalogue: Mapping[str, MetricDescription]) -> Mapping[str, MetricDescription]:
+    return {metric_name_in_summary(name): metric for name, metric in catalogue.items() if metric.report is not None}
 
 
 def count_exposures(exposures: Iterable[NightExposure]) -> list[Count]:
@@ -44,7 +48,7 @@ def summarize_quality(exposures: Iterable[NightExposure]) -> list[Spread]:
 
 def compute_spreads(sky: Iterable[NightExposure], quantity: str, title: str, unit: str, decimals: int) -> list[Spread]:
     """Return the distribution of a quantity per filter and over all filters; empty if it was not measured."""
-    by_filter = Night(tuple(sky)).get_values_by_filter(quantity)
+    by_filter = NightOfExposures(tuple(sky)).get_values_by_filter(quantity)
     all_values = [value for values in by_filter.values() for value in values]
     groups = [*by_filter.items(), (None, all_values)] if len(by_filter) > 1 else list(by_filter.items())
     report_settings = get_reported_metrics().get(quantity, MetricDescription()).report
@@ -86,7 +90,7 @@ def make_time_series(exposures: Iterable[NightExposure], summaries: Iterable[Nig
     summaries
         The summaries of all pipelines, because a focus sweep has its own pipeline.
     """
-    night = Night(tuple(exposures))
+    night = NightOfExposures(tuple(exposures))
     plotted = (
         (name, metric) for name, metric in get_reported_metrics().items() if metric.report and metric.report.is_plotted
     )
@@ -97,7 +101,7 @@ def make_time_series(exposures: Iterable[NightExposure], summaries: Iterable[Nig
     return [series for series in all_series if series.points]
 
 
-def _make_metric_series(night: Night[NightExposure], name: str, metric: MetricDescription) -> Series:
+def _make_metric_series(night: NightOfExposures[NightExposure], name: str, metric: MetricDescription) -> Series:
     points = [
         _make_point(summary, start_time, value)
         for summary, value in night.get_time_series(name)

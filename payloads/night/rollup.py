@@ -8,7 +8,7 @@ from pydantic import Field
 
 from payloads.night.exposures import NightExposure, get_exposure_time, get_filter
 from payloads.night.quality import get_reported_metrics
-from payloads.night.totals import Night
+from payloads.night.totals import NightOfExposures
 from rapid.documents import FrozenModel
 
 
@@ -47,7 +47,7 @@ class NightRollup(FrozenModel):
 
 
 def make_rollup(
-    camera: str, day_obs: int, night: Night[NightExposure], *, run: str, missing: Mapping[str, int]
+    camera: str, day_obs: int, night: NightOfExposures[NightExposure], *, run: str, missing: Mapping[str, int]
 ) -> NightRollup:
     """Return the rollup of a night.
 

@@ -10,13 +10,15 @@ from payloads.night.exposures import NightExposure, find_check
 from payloads.night.graded import ReportedExposure, describe_exposure, measured_fwhm
 from payloads.night.models import ReportModel
 from payloads.night.targets import CountedExposure, TargetTime, add_up_targets, is_of_target, is_survey
-from payloads.night.totals import Night
+from payloads.night.totals import NightOfExposures, get_computed_grade
 from payloads.verdict.causes import CauseKind
 from payloads.verdict.features.models import SAME_FIELD_FRACTION
 from payloads.verdict.verdict import Judgement, LimitedQuantity
+from rapid.base.runtime.memo import Memo
 from rapid.definitions.camera.geometry import extent_mm
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.camera.readout_modes import camera_in_mode
+from rapid.definitions.exposure.models import ImageType
 from rapid.definitions.exposure.target_names import normalise_target
 
 MIN_POINTING_TOLERANCE_ARCSEC = 60.0
@@ -51,6 +53,8 @@ class GradedExposure(ReportedExposure):
     dec_deg: float | None = None
     pointing_tolerance_deg: float = Field(default=0.0, description="Maximum offset between exposures of one field.")
     readout_mode: str = ""
+    is_snapshot: bool = Field(default=False, description="Whether it only served to frame or acquire the target.")
+    filter_step_mag: float = Field(default=0.0, description="The light that a filter takes which no header names.")
 
     @property
     def is_doubtful_reject(self) -> bool:
@@ -91,10 +95,12 @@ def may_be_calibration(exposure: NightExposure) -> bool:
 
 
 def grade_exposures(
-    night: Night[NightExposure],
+    night: NightOfExposures[NightExposure],
     camera: Camera,
     stored: Iterable[NightExposure] = (),
     observer_limits: Collection[tuple[str, float]] = (),
+    *,
+    memo: Memo | None = None,
 ) -> list[GradedExposure]:
     """Return the exposures of a night in the order of their start.
 
@@ -104,38 +110,58 @@ def grade_exposures(
         The exposures with the verdicts that observers saw.
     observer_limits
         The quantity and the value of each limit that an observer has set for the night.
+    memo
+        What an earlier call has computed for this night.
     """
     at_the_time = {exposure.exposure: exposure for exposure in stored}
     modes = {exposure.metadata.readout_mode for exposure in night.exposures}
     tolerances_deg = {mode: _find_pointing_tolerance_deg(camera_in_mode(camera, mode)) for mode in modes}
 
-    graded = []
+    graded, memo = [], memo or Memo()
     for exposure in night.exposures:
-        header = exposure.metadata
-        has_coordinates = bool(header.ra_deg or header.dec_deg)  # Software without a mount writes zeros.
-        reported = describe_exposure(exposure, night, has_pixel_scale=camera.has_pixel_scale)
-        grade, fwhm = reported.grade or Judgement.CANNOT_TELL, reported.fwhm
-        on_fwhm = find_check(exposure, LimitedQuantity.IMAGE_QUALITY)
-        usual_ratio = on_fwhm.baseline / on_fwhm.value if on_fwhm and on_fwhm.baseline and on_fwhm.value else 1.0
-        graded.append(
-            GradedExposure(
-                **dict(reported) | {"grade": grade},
-                is_sky=exposure.is_sky,
-                may_be_calibration=may_be_calibration(exposure),
-                is_overridden=grade is not _read_grade(exposure),
-                grade_at_the_time=_read_grade(at_the_time.get(exposure.exposure, exposure)),
-                effective_fraction=_read_effective_fraction(exposure),
-                usual_fwhm=fwhm and fwhm * usual_ratio,
-                sky_variance=_read_sky_variance(exposure, reported),
-                is_only_fainter=exposure.exposure not in night.observer_overrides
-                and _is_only_fainter(exposure, reported, observer_limits),
-                ra_deg=header.ra_deg if has_coordinates else None,
-                dec_deg=header.dec_deg if has_coordinates else None,
-                pointing_tolerance_deg=tolerances_deg[header.readout_mode],
-                readout_mode=header.readout_mode,
-            )
-        )
+        exposure_id, tolerance_deg = exposure.exposure, tolerances_deg[exposure.metadata.readout_mode]
+        inputs = night.select_one(exposure), at_the_time.get(exposure_id, exposure), observer_limits
+        graded.append(memo.call(("grade", exposure_id), _grade_one, *inputs, camera.has_pixel_scale, tolerance_deg))
     return sorted(graded, key=lambda exposure: str(exposure.begin or ""))
+
+
+def _grade_one(
+    night: NightOfExposures[NightExposure],
+    stored: NightExposure,
+    observer_limits: Collection[tuple[str, float]],
+    has_pixel_scale: bool,
+    tolerance_deg: float,
+) -> GradedExposure:
+    (exposure,) = night.exposures
+    header = exposure.metadata
+    has_coordinates = bool(header.ra_deg or header.dec_deg)  # Software without a mount writes zeros.
+    reported = describe_exposure(exposure, night, has_pixel_scale=has_pixel_scale)
+    grade, fwhm = reported.grade or Judgement.CANNOT_TELL, reported.fwhm
+    on_fwhm = find_check(exposure, LimitedQuantity.IMAGE_QUALITY)
+    usual_ratio = on_fwhm.baseline / on_fwhm.value if on_fwhm and on_fwhm.baseline and on_fwhm.value else 1.0
+    return GradedExposure(
+        **dict(reported) | {"grade": grade},
+        is_sky=exposure.is_sky,
+        may_be_calibration=may_be_calibration(exposure),
+        is_overridden=grade is not _read_grade(exposure),
+        grade_at_the_time=_read_grade(stored),
+        effective_fraction=_read_effective_fraction(exposure),
+        usual_fwhm=fwhm and fwhm * usual_ratio,
+        sky_variance=_read_sky_variance(exposure, reported),
+        is_only_fainter=exposure.exposure not in night.observer_overrides
+        and _is_only_fainter(exposure, reported, observer_limits),
+        ra_deg=header.ra_deg if has_coordinates else None,
+        dec_deg=header.dec_deg if has_coordinates else None,
+        pointing_tolerance_deg=tolerance_deg,
+        readout_mode=header.readout_mode,
+        is_snapshot=exposure.image_type == ImageType.ACQ,
+        filter_step_mag=_read_filter_step_mag(exposure),
+    )
+
+
+def _read_filter_step_mag(exposure: NightExposure) -> float:
+    causes = exposure.verdict.causes if exposure.verdict else ()
+    return next((cause.size or 0.0 for cause in causes if cause.kind is CauseKind.UNNAMED_FILTER), 0.0)
 
 
 def _find_pointing_tolerance_deg(camera: Camera) -> float:
@@ -180,7 +206,7 @@ def _read_sky_variance(exposure: NightExposure, reported: ReportedExposure) -> f
 
 
 def _read_grade(exposure: NightExposure) -> Judgement:
-    return exposure.verdict.judgement if exposure.verdict else Judgement.CANNOT_TELL
+    return get_computed_grade(exposure) or Judgement.CANNOT_TELL
 
 
 def add_up_season(

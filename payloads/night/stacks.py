@@ -6,6 +6,7 @@ moonlight does not, yet the hazy one may be worth more.
 
 import math
 import statistics
+from bisect import bisect
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Sequence
 from dataclasses import dataclass
@@ -16,7 +17,9 @@ import numpy as np
 
 from payloads.night.season import GradedExposure
 from payloads.verdict.causes import CauseKind
+from payloads.verdict.features.models import MIN_OTHER_FILTER_MAG
 from payloads.verdict.grades import KEPT_GRADES, Judgement
+from rapid.base.runtime.iterables import group_by
 from rapid.definitions.camera.readout import Optics, Readout
 from rapid.definitions.exposure.filter_names import normalise_filter
 from rapid.definitions.exposure.target_names import normalise_target
@@ -37,12 +40,15 @@ class StackKey(NamedTuple):
         A number for their position on the sky; None if they have no coordinates.
     geometry
         The binning, size and optics, as far as they differ from the camera's definition.
+    unnamed_filter
+        A number that tells apart the filters which no header names; 0 for that of the brightest night.
     """
 
     target: str
     field: int | None
     physical_filter: str
     geometry: str
+    unnamed_filter: int = 0
 
 
 @dataclass(frozen=True)
@@ -73,11 +79,13 @@ class StackPlan:
         return exposure.grade in (grades or KEPT_GRADES) and not exposure.is_doubtful_reject
 
     def choose_lights(self, grades: Collection[Judgement] = ()) -> dict[StackKey, list[GradedExposure]]:
-        """Return the chosen exposures of each stack, without those of focus sweeps."""
+        """Return the chosen exposures of each stack, without snapshots and those of focus sweeps."""
         lights = {}
         for key, exposures in self.stacks.items():
             chosen = [
-                exposure for exposure in exposures if self.is_chosen(exposure, grades) and not exposure.is_for_focus
+                exposure
+                for exposure in exposures
+                if self.is_chosen(exposure, grades) and not (exposure.is_for_focus or exposure.is_snapshot)
             ]
             if chosen:
                 lights[key] = chosen
@@ -122,7 +130,20 @@ def _group(exposures: Sequence[GradedExposure]) -> dict[StackKey, list[GradedExp
             (field,) = fields_of_targets[target]
         key = StackKey(target, field, normalise_filter(exposure.physical_filter), geometries[exposure.readout_mode])
         stacks[key].append(exposure)
-    return dict(stacks)
+    return {
+        key._replace(unnamed_filter=number): members
+        for key, of_key in stacks.items()
+        for number, members in _split_by_unnamed_filter(of_key).items()
+    }
+
+
+def _split_by_unnamed_filter(exposures: Sequence[GradedExposure]) -> dict[int, list[GradedExposure]]:
+    """Return the exposures by the number of their filter. Nights whose loss of light agrees share one."""
+    levels_mag = [0.0]
+    for step_mag in sorted({exposure.filter_step_mag for exposure in exposures}):
+        if step_mag > levels_mag[-1] + MIN_OTHER_FILTER_MAG:
+            levels_mag.append(step_mag)
+    return group_by(exposures, lambda exposure: bisect(levels_mag, exposure.filter_step_mag) - 1)
 
 
 def _number_fields(exposures: Sequence[GradedExposure]) -> dict[int, int]:

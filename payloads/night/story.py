@@ -7,7 +7,7 @@ from pydantic import Field
 
 from payloads.night.exposures import NightExposure, begin_utc, get_exposure_time
 from payloads.night.models import ReportModel
-from payloads.night.totals import DEGRADED_GRADES, CauseLabel, Night
+from payloads.night.totals import DEGRADED_GRADES, CauseLabel, NightOfExposures
 from payloads.night.wording import uncapitalise
 from payloads.verdict.verdict import Cause, CauseKind, Judgement
 from rapid.base.runtime.iterables import drop_repeats
@@ -70,7 +70,7 @@ class Chapter(ReportModel):
         return " to ".join(dict.fromkeys((self.first_name, self.last_name)))
 
 
-def make_chapters(night: Night[NightExposure]) -> list[Chapter]:
+def make_chapters(night: NightOfExposures[NightExposure]) -> list[Chapter]:
     """Return the chapters of a night in time order. An exposure with two problems appears in both chapters.
 
     Good exposures end a chapter only if there are several in a row. A chapter runs from the first to the last exposure
@@ -97,7 +97,9 @@ def make_chapters(night: Night[NightExposure]) -> list[Chapter]:
     return sorted(chapters, key=lambda chapter: order[chapter.exposures[0]])
 
 
-def _trim(cause: CauseLabel, period_exposures: list[NightExposure], night: Night[NightExposure]) -> list[NightExposure]:
+def _trim(
+    cause: CauseLabel, period_exposures: list[NightExposure], night: NightOfExposures[NightExposure]
+) -> list[NightExposure]:
     degraded = [
         index for index, exposure in enumerate(period_exposures) if night.get_grade(exposure) in DEGRADED_GRADES
     ]
@@ -110,7 +112,7 @@ def _time_between(before: NightExposure, after: NightExposure) -> timedelta:
     return later_begin - earlier_begin if earlier_begin is not None and later_begin is not None else timedelta()
 
 
-def _list_causes(exposure: NightExposure, night: Night[NightExposure]) -> list[CauseLabel]:
+def _list_causes(exposure: NightExposure, night: NightOfExposures[NightExposure]) -> list[CauseLabel]:
     """Return the causes that degraded an exposure. For a Good one, only those with a large loss; none if overridden.
 
     A cause's ``cost`` is the fraction of the effective exposure time that it takes away.
@@ -133,7 +135,9 @@ def _label(cause: Cause) -> CauseLabel:
     return CauseLabel(cause.kind.value, cause.title)
 
 
-def _make_chapter(cause: CauseLabel, period_exposures: list[NightExposure], night: Night[NightExposure]) -> Chapter:
+def _make_chapter(
+    cause: CauseLabel, period_exposures: list[NightExposure], night: NightOfExposures[NightExposure]
+) -> Chapter:
     bad = [exposure for exposure in period_exposures if night.get_grade(exposure) is Judgement.BAD]
     main_causes = {
         night.find_main_cause(exposure) for exposure in period_exposures if night.get_grade(exposure) in DEGRADED_GRADES

@@ -12,6 +12,7 @@ from payloads.night.models import LostTime
 from payloads.night.wording import join_with_and, uncapitalise
 from payloads.verdict.verdict import Judgement, Verdict, capitalise
 from rapid.base.runtime.iterables import drop_repeats
+from rapid.base.runtime.mappings import select_keys
 from rapid.definitions.exposure.models import ImageType
 
 DEFOCUSED_IMAGE_TYPES = frozenset({ImageType.FOCUS.value, ImageType.CWFS.value})
@@ -45,6 +46,13 @@ def summarise_reason(verdict: Verdict, *, with_numbers: bool = True) -> str:
     return capitalise(reason) + (f" Also {join_with_and(further)}." if further else "")
 
 
+def get_computed_grade(exposure: NightExposure) -> Judgement | None:
+    """Return the grade of an exposure's verdict, or None without one. It is not Good while CCDs are awaited."""
+    if exposure.verdict is None:
+        return None
+    return Judgement.CANNOT_TELL if exposure.verdict.is_checking else exposure.verdict.judgement
+
+
 class CauseLabel(NamedTuple):
     """A cause as the reports count it. Each of a site's limits has a title of its own, but all have one kind."""
 
@@ -59,7 +67,7 @@ ExposureT = TypeVar("ExposureT", bound=NightExposure, covariant=True)
 
 
 @dataclass(frozen=True)
-class Night(Generic[ExposureT]):
+class NightOfExposures(Generic[ExposureT]):
     """The exposures of a night.
 
     Attributes
@@ -86,15 +94,23 @@ class Night(Generic[ExposureT]):
         """Exposures of the sky that are meant to be in focus. Only they can lose time."""
         return [summary for summary in self.sky if not is_for_focus(summary)]
 
+    def select_one(self, exposure: ExposureT) -> "NightOfExposures[ExposureT]":  # type: ignore[misc]  # it is one of its own
+        """Return a night of only one of the exposures."""
+        ids = [exposure.exposure]
+        return NightOfExposures(
+            (exposure,), select_keys(self.observer_overrides, ids), select_keys(self.override_reasons, ids)
+        )
+
     def get_grade(self, exposure: NightExposure) -> Judgement | None:
         """Return the effective grade: the observer override, else the computed grade, else None."""
-        computed = None if exposure.verdict is None else exposure.verdict.judgement
-        return self.observer_overrides.get(exposure.exposure, computed)
+        return self.observer_overrides.get(exposure.exposure, get_computed_grade(exposure))
 
     def explain_grade(self, exposure: NightExposure) -> str:
         """Return the reason for the effective grade. It has no advice, which is of no use after the night."""
         verdict = exposure.verdict
         observers_reason = self.override_reasons.get(exposure.exposure, "")
+        if verdict and verdict.is_checking and exposure.exposure not in self.observer_overrides:
+            return "Some of its CCDs are still awaited."
         if verdict is None or verdict.judgement is not self.get_grade(exposure):
             return observers_reason or ("" if exposure.exposure in self.observer_overrides else "It has no verdict.")
         return " ".join(filter(None, (summarise_reason(verdict), exposure.kept_note, observers_reason)))

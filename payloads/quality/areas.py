@@ -15,7 +15,8 @@ For the brightest unsaturated sources, with which other exposures of the field a
   ``star_mag`` is None for sources that are not stars;
 * ``star_range_mag``: the bright and the faint magnitude limit between which this list of sources is complete.
 
-``halo`` has the light around bright stars, relative to their cores, and its error.
+``halo`` has the light around bright stars, relative to their cores, and its error. The columns ``region_*`` are those of
+`payloads.quality.psf_regions`.
 
 If only strips of the CCD's rows were measured, ``measured_rows`` has the first and last row of each strip, and the counts
 cover only the strips.
@@ -30,7 +31,8 @@ import cv2
 import numpy as np
 from numpy.typing import NDArray
 
-from payloads.astrometry.matching import AstrometricSolution, project
+from payloads.astrometry.matching import AstrometricSolution
+from payloads.astrometry.projections import project
 from payloads.gaussian import SIGMA_TO_FWHM
 from payloads.mask import BAD, CR, NO_DATA, SAT, SUSPECT, UNMASKEDNAN
 from payloads.quality import area_grid

@@ -1,5 +1,7 @@
 """Estimate the background of a binned image in a mesh of cells, with the method of Source Extractor.
 
+The method is that of Bertin & Arnouts (1996, A&AS 117, 393), as the library `sep` has it (Barbary 2016, JOSS 1, 58).
+
 A *block* is one pixel of the binned image, and a *cell* is one box of the mesh. A median filter over the cells keeps
 large sources out of the background. It also flattens nebulae and galaxies, whose remaining light would raise the noise,
 and with it the detection threshold, by up to a factor of ten. `subtract_diffuse_light` removes that light.
@@ -25,8 +27,8 @@ MIN_CELL_BLOCKS = 8
 MIN_SAMPLED_CELL_BLOCKS = 32
 """Cells with at least this many blocks per side are measured on every second row and column. The remaining 256 blocks
 give the level to a twelfth of a block's noise, in a quarter of the time."""
-MIN_AVERAGED_CELL_BLOCKS, MIN_AVERAGED_IMAGE_BLOCKS = 128, 8_000_000
-"""In cells and images of at least these sizes, those blocks are first averaged in fours. That is as precise, and quicker."""
+MIN_AVERAGED_CELL_BLOCKS, MIN_AVERAGED_CELLS = 64, 488
+"""In cells of at least this side, if there are so many, those blocks are first averaged in fours. That is as precise, and quicker."""
 MAX_SLOPE_FRACTION = 0.5
 """Maximum change of the sky across a cell, as a fraction of the scatter. With more, cells half as wide are used."""
 MAX_SCATTER_TO_NOISE = 2.0
@@ -89,6 +91,14 @@ def _measure_noise_from_differences(blocks: NDArray[np.float32], status: NDArray
     return clipped_scatter(differences[is_sky]) / math.sqrt(2.0)
 
 
+def measure_pixel_noise(image: NDArray[np.float32]) -> float:
+    """Return the noise of a pixel from the differences between nearby ones, in which even a rough nebula nearly cancels."""
+    sample = _choose_sample(image)
+    with np.errstate(invalid="ignore", over="ignore"):
+        differences = image[:, NOISE_LAG_BLOCKS:][sample] - image[:, :-NOISE_LAG_BLOCKS][sample]
+    return clipped_scatter(differences[np.isfinite(differences)]) / math.sqrt(2.0)
+
+
 def _measure_mesh(
     blocks: NDArray[np.float32], status: NDArray[np.uint8], *, cell: int, stride: int, filter_cells: int = 3
 ) -> BackgroundMesh:
@@ -108,7 +118,7 @@ def subtract_background(
 
     ``cell`` is the side of a cell [blocks]. Bad blocks count as zero.
     """
-    is_large = cell >= MIN_AVERAGED_CELL_BLOCKS and blocks.size >= MIN_AVERAGED_IMAGE_BLOCKS
+    is_large = cell >= MIN_AVERAGED_CELL_BLOCKS and blocks.size >= MIN_AVERAGED_CELLS * cell**2
     if is_large:
         shape = -(-blocks.shape[0] // 4), -(-blocks.shape[1] // 4)
         means, any_status = np.empty(shape, np.float32), np.empty(shape, np.uint8)
@@ -136,14 +146,15 @@ def subtract_diffuse_light(
     cell: int,
     block_px: int,
     scatter: float,
+    max_noise: float = math.inf,
 ) -> bool:
     """Move diffuse light from ``blocks`` to the map of ``mesh``, in place; return whether there was any.
 
     The light is measured in cells of the side ``cell``, without the median filter. Images in which it does not fill a
     large part are not changed. ``block_px`` is the side of a block, and ``scatter`` is from
-    `measure_block_scatter`.
+    `measure_block_scatter`. ``max_noise`` is the noise of a block, if that is known from the single pixels.
     """
-    noise = _measure_noise_from_differences(blocks, status)
+    noise = min(_measure_noise_from_differences(blocks, status), max_noise)
     if not 0.0 < noise < scatter:
         return False
     weight = np.interp(math.sqrt(scatter**2 - noise**2) / (block_px * noise), DIFFUSE_LIGHT_RANGE, (0.0, 1.0))

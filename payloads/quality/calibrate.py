@@ -18,20 +18,17 @@ from payloads.astrometry.catalogue import (
     ReferenceCatalogue,
 )
 from payloads.astrometry.distortion import Distortion
-from payloads.astrometry.matching import (
-    MIN_MATCHES,
-    AstrometricSolution,
+from payloads.astrometry.matching import MIN_MATCHES, AstrometricSolution, match_at_pointing, solve_astrometry
+from payloads.astrometry.mirrored_tables import PLACED_BY_WCS_COLUMN
+from payloads.astrometry.plate_solving import PlateSolver, StarsAround, can_be_plate_solved
+from payloads.astrometry.projections import (
     CoordinateArray,
     Pointing,
     field_angles,
     fit_affine_to_wcs,
     fit_wcs_distortion,
-    match_at_pointing,
-    solve_astrometry,
     unproject,
 )
-from payloads.astrometry.mirrored_tables import PLACED_BY_WCS_COLUMN
-from payloads.astrometry.plate_solving import PlateSolver, StarsAround, can_be_plate_solved
 from payloads.astrometry.sky_angle import solve_sky_angle
 from payloads.measured import FAILURE_PREFIX
 from payloads.plugin import Frame, Metric

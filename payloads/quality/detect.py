@@ -2,8 +2,8 @@
 
 Pixels above the threshold are processed in order of brightness. A pixel without a brighter neighbour starts a new
 source; all others belong to the source of their brightest neighbour. Where two sources meet, the fainter one remains
-separate only if enough of its flux is above the saddle between them. This is SExtractor's deblending, with a continuous
-threshold instead of a few discrete ones.
+separate only if enough of its flux is above the saddle between them. This is the deblending of Source Extractor
+(Bertin & Arnouts 1996, A&AS 117, 393), with a continuous threshold instead of a few discrete ones.
 """
 
 from dataclasses import dataclass

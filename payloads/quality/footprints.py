@@ -17,7 +17,7 @@ from numpy.typing import NDArray
 from payloads.indices import round_to_index
 from payloads.mask import BAD, NO_DATA, SAT, SUSPECT
 from payloads.quality.saturation import select_unsaturated
-from payloads.quality.sky import SkyBackground, Sources
+from payloads.quality.sky import SkyBackground, Sources, sky_level_at
 from payloads.quality.spikes import repair_spikes
 from payloads.quantiles import median
 
@@ -31,6 +31,8 @@ MIN_PEAK_SIGMA = 7.0
 """Minimum peak of a footprint in units of the noise, after smoothing."""
 SMOOTH_BELOW_SIGMA = 60.0
 """A source with a lower peak than this, in units of the noise, is smoothed in proportion to its size."""
+MIN_SLOPE_SIGMA = 0.2
+"""Change of the background across a window, in units of the noise, below which it moves no isophote."""
 MIN_CONTRAST = 0.03
 """Minimum peak relative to the local level. The structure of a flat field is weaker."""
 MIN_HALF_PX, MAX_HALF_CELLS = 10, 96
@@ -130,7 +132,7 @@ class _Tracer:
     """Traces the sources of one image, within a budget for the number of pixels examined."""
 
     def __init__(self, image: NDArray[np.float32], mask: NDArray[np.int32] | None, sky: SkyBackground) -> None:
-        self._image, self._mask = image, mask
+        self._image, self._mask, self._sky = image, mask, sky
         self._level, self._noise = sky.level or 0.0, sky.noise or 0.0
         self._remaining_px = MAX_TOTAL_WINDOW_AREA * max(image.size, 1024**2)
 
@@ -147,6 +149,7 @@ class _Tracer:
         self._remaining_px -= raw_pixels.size
         if not np.isfinite(raw_pixels).all():
             raw_pixels = np.where(np.isfinite(raw_pixels), raw_pixels, np.float32(self._level))
+        raw_pixels = self._remove_slope(raw_pixels, x0, y0)
         level = median(np.concatenate(_borders(raw_pixels)))
         pixels = repair_spikes(raw_pixels, mask_bits, level=level, noise=self._noise) - np.float32(level)
         if bin_factor > 1:
@@ -162,6 +165,18 @@ class _Tracer:
             mask_bits,
             (y0 == 0, y1 == height, x0 == 0, x1 == width),
         )
+
+    def _remove_slope(self, pixels: NDArray[np.float32], x0: int, y0: int) -> NDArray[np.float32]:
+        """Return a window without the slope of the sky's map. Only its corners are read, which the source has not raised."""
+        height, width = pixels.shape
+        x, y = x0 + (width - 1.0) * np.array([0, 1, 0, 1]), y0 + (height - 1.0) * np.array([0, 0, 1, 1])
+        lower_left, lower_right, upper_left, upper_right = sky_level_at(self._sky, x, y).tolist()
+        across = (lower_right - lower_left + upper_right - upper_left) / 2
+        up = (upper_left - lower_left + upper_right - lower_right) / 2
+        if abs(across) + abs(up) < MIN_SLOPE_SIGMA * self._noise:
+            return pixels
+        ramp = across * np.linspace(-0.5, 0.5, width) + up * np.linspace(-0.5, 0.5, height)[:, None]
+        return np.asarray(pixels - ramp.astype(np.float32), dtype=np.float32)
 
     def trace(self, x: float, y: float, search_radius_px: float) -> Footprint | None:
         """Return the footprint of the source within ``search_radius_px`` of a position.

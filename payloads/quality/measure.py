@@ -22,7 +22,7 @@ from payloads.quality.spikes import is_narrow, repair_warm_pixels
 from payloads.quality.star_counts import count_stars
 from payloads.quality.star_evidence import MAX_ROUGH_STAR_PX, MIN_LOCUS_STARS, StarEvidence
 from payloads.quality.star_search import MIN_SIGMA_PX, StarSearch
-from payloads.quality.stars import MIN_NARROW_SIZE, UNDERSAMPLED_PX, Stars, measure_moments
+from payloads.quality.stars import MIN_NARROW_SIZE, UNDERSAMPLED_PX, Stars, mark_local_loci, measure_moments
 from payloads.quality.undersampled import fit_common_size, search_undersampled
 from payloads.quantiles import median
 from payloads.small_blocks import SmallBlocks
@@ -65,7 +65,7 @@ class QualityResult:
     morphology
         Whether the bright sources are rings or trails.
     repaired_image : ndarray of the image's shape, float32
-        The image without diffuse light, or without hot pixels and cosmic rays, if the stars were measured on that.
+        The image without diffuse light, colours, or hot pixels and cosmic rays, if the stars were measured on that.
     may_be_hits
         Whether the PSF stars are so sharp or so few that this image alone cannot tell them from cosmic rays.
     note
@@ -145,6 +145,8 @@ def measure_quality(
     workspace: SkyWorkspace | None = None,
     blocks: SmallBlocks | None = None,
     strip_height: int | None = None,
+    has_colour_filters: bool = False,
+    has_compact_stars: bool = False,
 ) -> QualityResult:
     """Measure sky, stars and PSF of one image.
 
@@ -163,6 +165,10 @@ def measure_quality(
         Means of the 4x4 blocks of this image with this mask, if the ISR has computed them.
     strip_height
         If the image is joined from strips of the detector's rows, their height. No star is measured across their edges.
+    has_colour_filters
+        Whether the sensor has Bayer filters. The sky of the image must be grey.
+    has_compact_stars
+        Whether the stars are probably only a few pixels wide.
 
     Returns
     -------
@@ -187,6 +193,8 @@ def measure_quality(
         gain=gain,
         workspace=workspace,
         blocks=blocks,
+        has_colour_filters=has_colour_filters,
+        has_compact_stars=has_compact_stars,
     )
     empty = np.zeros(0)
     no_stars = measure_moments(image, mask, empty, empty, half_size_px=8, guess_sigma_px=1.0)
@@ -232,6 +240,8 @@ def measure_quality(
     may_be_hits = bool(stars.is_psf.any()) and search.evidence.may_be_hits(stars)
     if undersampled:
         stars = fit_common_size(search.image, stars)
+    else:
+        stars = replace(stars, is_psf=mark_local_loci(stars, pixel_noise=noise))
 
     psf_stars = stars.select(stars.is_psf)
     radius_px = stamp_half_px - 1.0

@@ -22,7 +22,7 @@ from payloads.quality.rings import (
     restore_cut_donut,
 )
 from payloads.quality.sky import SkyBackground, Sources, detect_sources
-from payloads.quality.star_evidence import StarEvidence, find_hit_width_limit
+from payloads.quality.star_evidence import MIN_LOCUS_STARS, StarEvidence, find_hit_width_limit
 from payloads.quality.trails import MAX_HIT_WIDTH_PX, Trails, count_untrailed_sources, find_trails
 
 MAX_FOOTPRINTS = 24
@@ -49,6 +49,8 @@ class Morphology:
         Standard deviations of a typical bright source along its axes; 0 without one.
     cosmic_ray_px
         Standard deviation along the shorter axis below which a source is a cosmic ray; 0 if that is not known.
+    point_px
+        Size of the round and peaked sources, if several agree on it; otherwise 0. Knots and pieces of rings do not.
     planet
         The source that is a planet, if there is one. It counts for none of the other attributes.
     ring_footprints
@@ -60,6 +62,7 @@ class Morphology:
     major_px: float = 0.0
     minor_px: float = 0.0
     cosmic_ray_px: float = 0.0
+    point_px: float = 0.0
     planet: Footprint | None = field(default=None, compare=False, repr=False)
     ring_footprints: tuple[Footprint, ...] = field(default=(), compare=False, repr=False)
 
@@ -102,12 +105,15 @@ def _detect_wide_sources(sky: SkyBackground) -> Sources:
     return detect_sources(coarse_sky, threshold_sigma=3.0, min_blocks=3)
 
 
+def _is_point(profile: RadialProfile) -> bool:
+    return profile.is_peaked and profile.axis_ratio < MAX_AXIS_RATIO
+
+
 def _are_ordinary_stars(traced: list[tuple[Footprint, RadialProfile | None]]) -> bool:
     sizes, profiles = [footprint.sigma_px for footprint, _ in traced], [profile for _, profile in traced if profile]
     if len(profiles) != N_ORDINARY_STARS:
         return False
-    is_round = all(profile.is_peaked and profile.axis_ratio < MAX_AXIS_RATIO for profile in profiles)
-    return is_round and max(sizes) < MAX_SIZE_RATIO * min(sizes)
+    return all(map(_is_point, profiles)) and max(sizes) < MAX_SIZE_RATIO * min(sizes)
 
 
 def _classify(
@@ -138,7 +144,20 @@ def _classify(
         return morphology
     # Blends, galaxies and nebulae are larger than stars, so the 40th percentile of the sizes is used, not the median.
     typical = sorted(stars, key=lambda footprint: footprint.sigma_px)[2 * len(stars) // 5]
-    return replace(morphology, major_px=typical.major_px, minor_px=typical.minor_px, cosmic_ray_px=cosmic_ray_px)
+    return replace(
+        morphology,
+        major_px=typical.major_px,
+        minor_px=typical.minor_px,
+        cosmic_ray_px=cosmic_ray_px,
+        point_px=_measure_points(traced),
+    )
+
+
+def _measure_points(traced: list[tuple[Footprint, RadialProfile | None]]) -> float:
+    sizes = sorted(footprint.sigma_px for footprint, profile in traced if profile and _is_point(profile))
+    typical_px = sizes[2 * len(sizes) // 5] if sizes else 0.0
+    n_alike = sum(typical_px / MAX_SIZE_RATIO < size < MAX_SIZE_RATIO * typical_px for size in sizes)
+    return typical_px if n_alike >= MIN_LOCUS_STARS else 0.0
 
 
 def _list_hidden_sources(morphology: Morphology, evidence: StarEvidence) -> Iterator[Sources]:
@@ -153,11 +172,16 @@ def _list_hidden_sources(morphology: Morphology, evidence: StarEvidence) -> Iter
         yield _detect_wide_sources(sky)
 
 
-def measure_morphology(evidence: StarEvidence, mask: NDArray[np.int32] | None) -> Morphology:
-    """Classify the brightest unsaturated sources of an image, which must not include single hot pixels."""
+def measure_morphology(
+    evidence: StarEvidence, mask: NDArray[np.int32] | None, *, may_hide_sources: bool = True
+) -> Morphology:
+    """Classify the brightest unsaturated sources of an image, which must not include single hot pixels.
+
+    If the image ``may_hide_sources``, rings and trails are also sought beneath cosmic rays and below the detection limit.
+    """
     image, sky = evidence.image, evidence.sky
     morphology = _classify(image, mask, sky, evidence.sources)
-    if morphology.is_defocused or morphology.is_trailed:
+    if morphology.is_defocused or morphology.is_trailed or not may_hide_sources:
         return morphology
 
     for sources in _list_hidden_sources(morphology, evidence):

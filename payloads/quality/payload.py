@@ -147,7 +147,12 @@ class ImageQuality:
         image = frame.assembled("quality")
         bin_factor = self.config.bin_factor or choose_bin_factor(find_scale_arcsec(frame), *image.shape)
         sky = measure_sky(
-            image, frame.mask, factor=bin_factor, workspace=self._choose_workspace(frame), blocks=frame.blocks
+            image,
+            frame.mask,
+            factor=bin_factor,
+            workspace=self._choose_workspace(frame),
+            blocks=frame.blocks,
+            has_colour_filters=frame.has_colour_filters,
         )
         return sky_metrics(sky, frame.gain)
 

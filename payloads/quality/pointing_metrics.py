@@ -5,13 +5,8 @@ import math
 import erfa
 import numpy as np
 
-from payloads.astrometry.matching import (
-    AstrometricSolution,
-    CoordinateArray,
-    Pointing,
-    pixels_to_field_angle,
-    unproject,
-)
+from payloads.astrometry.matching import AstrometricSolution
+from payloads.astrometry.projections import CoordinateArray, Pointing, pixels_to_field_angle, unproject
 from payloads.plugin import Frame, Metric
 from rapid.base.runtime.numbers import wrap_to_180_deg
 

@@ -18,6 +18,7 @@ from payloads.mask import BAD, CR, NO_DATA, SAT, UNMASKEDNAN
 from payloads.quality.background_mesh import (
     clipped_scatter,
     measure_block_scatter,
+    measure_pixel_noise,
     subtract_background,
     subtract_diffuse_light,
 )
@@ -31,15 +32,17 @@ UNDETECTABLE_PLANES = BAD | CR | NO_DATA | UNMASKEDNAN
 """Mask planes of unusable pixels. Saturated pixels are used, so that a saturated star is one source and not a ring."""
 BACKGROUND_BOX_PX = 128
 """Side of a background cell [full-resolution px]: wider than the relevant wings of stars, 1/32 of a CCD."""
-FINE_BOX_DIVISORS = (2, 4, 4)
+FINE_BOX_DIVISORS = (2, 4, 4, 8, 8)
 """Sides of the cells of the passes that measure diffuse light, as divisors of the side of a background cell.
 
-The last pass is repeated, because the level of a cell is its average, and so misses a part of any curvature.
+The finer passes are repeated, because the level of a cell is its average, and so misses a part of any curvature.
 """
 MAX_PLAIN_SKY_RATIO = 1.05
 """Ratio of the scatter of blocks to their noise below which those passes are skipped. They change nothing below 1.14."""
-MIN_BOX_PX = BACKGROUND_BOX_PX // FINE_BOX_DIVISORS[-1]
-"""Side of the smallest of these cells [full-resolution px]."""
+MAX_SMOOTH_SKY_RATIO = math.sqrt(2.0)
+"""That ratio after the passes, above which the remaining light adds more variance than the noise has."""
+MIN_BOX_PX, FINEST_BOX_PX = BACKGROUND_BOX_PX // 4, BACKGROUND_BOX_PX // FINE_BOX_DIVISORS[-1]
+"""Side of the smallest of these cells for most images, and for sharp stars on a rough nebula [full-resolution px]."""
 MIN_BLOCK_NOISE_RATIO = 0.8
 """Minimum noise of a block relative to that of the mean of its pixels.
 
@@ -99,6 +102,10 @@ class SkyBackground:
         Local noise as a multiple of ``block_noise``; None if the noise is uniform.
     has_diffuse_light
         Whether the background includes a nebula, a galaxy or other light that needed a finer mesh.
+    is_rough
+        Whether even that mesh has left much of this light.
+    is_refined
+        Whether the mesh is the finest one, because the sky was rough.
     is_flattened
         Whether this is the sky of an image from `flatten_background`. ``level_map`` still describes the original.
     """
@@ -116,6 +123,8 @@ class SkyBackground:
     n_saturated_px: int
     relative_noise: NDArray[np.float32] | None = None
     has_diffuse_light: bool = False
+    is_rough: bool = False
+    is_refined: bool = False
     is_flattened: bool = False
 
 
@@ -143,6 +152,8 @@ def measure_sky(
     workspace: SkyWorkspace | None = None,
     blocks: SmallBlocks | None = None,
     min_box_px: float = MIN_BOX_PX,
+    refines_rough_sky: bool = False,
+    has_colour_filters: bool = False,
 ) -> SkyBackground:
     """Measure the background and its noise.
 
@@ -162,6 +173,10 @@ def measure_sky(
         Means of the 4x4 blocks of this image with this mask, if the ISR has computed them.
     min_box_px
         Minimum side of the smaller cells that follow a nebula or a galaxy [px]. They too must be wider than the sources.
+    refines_rough_sky
+        Whether to go on to the finest cells if these leave much of that light.
+    has_colour_filters
+        Whether the noise is measured in each colour on its own. The result is then their root mean square.
 
     Returns
     -------
@@ -196,20 +211,26 @@ def measure_sky(
     level, (low, high) = median(mesh.cell_levels), percentiles(mesh.cell_levels, 5.0, 95.0)
     has_diffuse_light, scatter = False, measure_block_scatter(binned, status)
     divisors = () if scatter < MAX_PLAIN_SKY_RATIO * mesh.difference_noise else FINE_BOX_DIVISORS
-    for fine_box_px in (box_px // divisor for divisor in divisors if box_px // divisor >= min_box_px):
+    # The differences between blocks include the knots of a nebula.
+    max_noise = (measure_pixel_noise(image) / factor or math.inf) if refines_rough_sky and divisors else math.inf
+    max_smooth_scatter, is_refined = MAX_SMOOTH_SKY_RATIO * min(mesh.difference_noise, max_noise), False
+    for fine_box_px in (box_px // divisor for divisor in divisors):
+        if fine_box_px < min_box_px:
+            is_refined |= refines_rough_sky and has_diffuse_light and scatter > max_smooth_scatter
+            if not is_refined:
+                break
         if not subtract_diffuse_light(
-            binned, status, mesh, cell=fine_box_px // factor, block_px=factor, scatter=scatter
+            binned, status, mesh, cell=fine_box_px // factor, block_px=factor, scatter=scatter, max_noise=max_noise
         ):
             break
         has_diffuse_light, scatter = True, measure_block_scatter(binned, status)
     unusable = np.floor_divide(status, BAD_BLOCK, out=status).view(np.bool_)  # in place, to save a plane
     level_map, level_factor = mesh.level_map, factor * mesh.stride
-    step, samples = max(1, math.isqrt(image.size // N_NOISE_SAMPLES) + 1), np.empty(N_NOISE_SAMPLES, np.float32)
-    n = sample_residuals(image, mask_bits, UNDETECTABLE_PLANES | SAT, level_map, level_factor, step, samples)
     min_noise = 0.5 * _digitisation_step(image, mask)
     # The scatter within the cells includes the slope of the sky.
     block_scatter = min(mesh.scatter, scatter or math.inf)
-    noise = max(clipped_scatter(samples[:n]), min_noise)
+    measure_noise = _measure_noise_of_colours if has_colour_filters else _measure_noise
+    noise = max(measure_noise(image, mask_bits, level_map, level_factor), min_noise)
     block_noise = max(block_scatter, MIN_BLOCK_NOISE_RATIO * noise / factor, min_noise / math.sqrt(factor))
     return SkyBackground(
         level=level,
@@ -225,7 +246,36 @@ def measure_sky(
         n_bad_px=n_bad,
         n_saturated_px=n_saturated,
         has_diffuse_light=has_diffuse_light,
+        is_rough=has_diffuse_light and scatter > max_smooth_scatter,
+        is_refined=is_refined,
     )
+
+
+def _measure_noise(
+    image: NDArray[np.float32], mask: NDArray[np.int32], level_map: NDArray[np.float32], level_factor: int
+) -> float:
+    """Return the clipped scatter of a sample of the pixels about the background."""
+    step, samples = max(1, math.isqrt(image.size // N_NOISE_SAMPLES) + 1), np.empty(N_NOISE_SAMPLES, np.float32)
+    n = sample_residuals(image, mask, UNDETECTABLE_PLANES | SAT, level_map, level_factor, step, samples)
+    return clipped_scatter(samples[:n])
+
+
+def _measure_noise_of_colours(
+    image: NDArray[np.float32], mask: NDArray[np.int32], level_map: NDArray[np.float32], level_factor: int
+) -> float:
+    """Return the root mean square of the four colours' noises. Clipping them together would reject the noisiest one."""
+    step, variances = 2 * (math.isqrt(image.size // N_NOISE_SAMPLES) + 1), []
+    for row, column in np.ndindex(2, 2):
+        rows, columns = np.arange(row, image.shape[0], step), np.arange(column, image.shape[1], step)
+        levels = level_map.take(rows // level_factor, axis=0, mode="clip").take(
+            columns // level_factor, axis=1, mode="clip"
+        )
+        residuals = image[row::step, column::step] - levels
+        is_sky = np.isfinite(residuals)
+        if mask.size:
+            is_sky &= mask[row::step, column::step] & (UNDETECTABLE_PLANES | SAT) == 0
+        variances.append(clipped_scatter(residuals[is_sky]) ** 2)
+    return math.sqrt(sum(variances) / len(variances))
 
 
 def _digitisation_step(image: NDArray[np.float32], mask: NDArray[np.int32] | None) -> float:

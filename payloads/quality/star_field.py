@@ -20,8 +20,10 @@ from payloads.quality.measure import QualityResult, QualitySettings, measure_qua
 from payloads.quality.metrics import PSF_METRICS, psf_metrics, sky_metrics, star_columns
 from payloads.quality.overview import make_overview, measure_extended_fraction
 from payloads.quality.photometry import MAG_PER_LN, measure_half_flux_radius
+from payloads.quality.psf_regions import MAX_CCDS_WITH_REGIONS, find_shape_pattern, measure_regions, read_region_samples
 from payloads.quality.sky import SkyBackground, SkyWorkspace, choose_bin_factor
 from payloads.quality.spectra import looks_like_spectrum
+from payloads.quality.star_size_probe import FACTORS, ProbedStars, probe_stars
 from payloads.quality.streaks import Streaks, find_streaks
 from payloads.quality.telescope_motion import measure_displaced_flux, measure_telescope_motion
 from payloads.quality.trails import find_long_trails
@@ -76,6 +78,7 @@ class StarFieldMeasurer:
         metrics = self._describe_sky_and_counts(frame, quality) | _describe_psf(frame, quality)
 
         stars = _make_star_table(frame, quality)
+        regions = _measure_psf_regions(frame, stars, metrics)
         metrics |= self.calibrator.run(frame, quality, stars, gain=frame.gain)
         aperture_loss_mag = float(metrics["aperture_loss_mag"] or 0.0)
         metrics |= _measure_half_flux_radius(frame, quality, aperture_loss_mag)
@@ -85,7 +88,7 @@ class StarFieldMeasurer:
             sky=quality.sky,
             metrics=metrics | appearance,
             stars=stars,
-            areas=self._measure_areas(frame, quality, total_mag, streaks),
+            areas=self._measure_areas(frame, quality, total_mag, streaks) | regions,
             files=_draw_cutouts(frame, quality, metrics["psf_fwhm_arcsec"]),
         )
 
@@ -93,17 +96,29 @@ class StarFieldMeasurer:
         image = frame.assembled("quality")
         scale_arcsec = find_scale_arcsec(frame)
         bin_factor = self._config.bin_factor or choose_bin_factor(scale_arcsec, _count_rows(frame), image.shape[1])
-        return measure_quality(
-            image,
-            frame.mask,
-            pixel_scale_arcsec=scale_arcsec,
-            has_pixel_scale=frame.camera.has_pixel_scale,
-            gain=frame.gain,
-            settings=replace(self._settings, bin_factor=bin_factor),
-            workspace=workspace,
-            blocks=frame.blocks,
-            strip_height=frame.strips.strip_height if frame.strips else None,
-        )
+        is_open = not (self._config.bin_factor or frame.strips) and bin_factor < max(FACTORS)
+        probed = probe_stars(image, frame.mask) if is_open else ProbedStars()
+
+        def measure(stars: ProbedStars) -> QualityResult:
+            return measure_quality(
+                image,
+                frame.mask,
+                pixel_scale_arcsec=scale_arcsec,
+                has_pixel_scale=frame.camera.has_pixel_scale,
+                gain=frame.gain,
+                settings=replace(self._settings, bin_factor=max(bin_factor, stars.bin_factor)),
+                has_compact_stars=stars.are_compact,
+                workspace=workspace,
+                blocks=frame.blocks,
+                has_colour_filters=frame.has_colour_filters,
+                strip_height=frame.strips.strip_height if frame.strips else None,
+            )
+
+        quality = measure(probed)
+        has_enough = np.count_nonzero(quality.stars.is_psf) >= self._config.min_psf_stars
+        is_explained = has_enough or quality.morphology.is_defocused or quality.morphology.is_trailed
+        # If the probed peaks were no stars, the blocks may have hidden the real ones.
+        return quality if is_explained or probed.bin_factor <= bin_factor else measure(ProbedStars())
 
     def _is_spectrum(self, frame: Frame, quality: QualityResult) -> bool:
         stars = quality.stars  # Pieces of a trace or of a sky line can pass for elongated stars.
@@ -186,6 +201,18 @@ def _describe_psf(frame: Frame, quality: QualityResult) -> dict[str, Metric]:
             fwhm_arcsec, airmass=info.airmass, band=band, physical_filter=info.physical_filter
         )
     return metrics
+
+
+def _measure_psf_regions(
+    frame: Frame, stars: dict[str, list[Any]], metrics: dict[str, Metric]
+) -> dict[str, list[float | None]]:
+    """Return the PSF by region. Correct the ellipticity in the metrics if the regions' directions cancel in the median."""
+    if len(frame.camera.science_ids) > MAX_CCDS_WITH_REGIONS or not isinstance(metrics["psf_e"], float):
+        return {}
+    columns = measure_regions(stars, frame.detector)
+    if pattern := find_shape_pattern(read_region_samples(columns, frame.detector)):
+        metrics["psf_e"] = max(metrics["psf_e"], pattern.ellipticity)
+    return columns
 
 
 def _make_star_table(frame: Frame, quality: QualityResult) -> dict[str, list[Any]]:

@@ -26,6 +26,16 @@ LOCUS_SIZE_WIDTH = 0.12
 """Half-width of the star locus in ln(size) in the search: the PSF varies less than this over one CCD."""
 LOCUS_ELLIPTICITY_WIDTH = 0.12
 """Half-width of the star locus in e1 and e2: three times their noise at S/N 50."""
+LOCUS_WIDTHS = np.array([LOCUS_SIZE_WIDTH, LOCUS_ELLIPTICITY_WIDTH, LOCUS_ELLIPTICITY_WIDTH])
+N_LOCAL_SOURCES, MIN_LOCAL_STARS = 5, 4
+"""Number of nearest sources, with the source itself, and how many of them must have one shape to form a local locus."""
+MAX_LOCAL_DISTANCE = 1.5
+"""Maximum distance of those from their median, in half-widths."""
+MIN_LOCAL_WIDTH = 0.75
+"""Minimum width of its members along their shorter axis, relative to the PSF stars. Narrower ones may be hits."""
+MIN_SOURCES_FOR_GRADIENT, MAX_SOURCES_FOR_GRADIENT = 12, 60
+"""Numbers of sources between which neighbours are too far apart to be alike, but a gradient of the shape can be fitted."""
+MIN_FRACTION_ON_GRADIENT = 0.85
 N_LOCUS_SOURCES = 100
 """Number of brightest stars among which the locus is searched."""
 MAX_DISTANCE = 2.2
@@ -269,6 +279,12 @@ def estimate_snr(stars: Stars, pixel_noise: float) -> NDArray[np.float64]:
     return math.sqrt(math.pi) * stars.sigma_px * height / max(pixel_noise, 1e-30)
 
 
+def _locate_shapes(stars: Stars, pixel_noise: float) -> tuple[NDArray[np.float64], NDArray[np.float64]]:
+    """Return each source's ln(size), e1 and e2 in half-widths of the locus, and the factor by which noise widens those."""
+    points = np.column_stack((np.log(np.maximum(stars.sigma_px, 1e-3)), stars.e1, stars.e2)) / LOCUS_WIDTHS
+    return points, np.clip(LOCUS_REFERENCE_SNR / np.maximum(estimate_snr(stars, pixel_noise), 1.0), 1.0, 5.0)
+
+
 def _find_locus(
     points: NDArray[np.float64], noise_scales: NDArray[np.float64], weights: NDArray[np.float64]
 ) -> NDArray[np.float64]:
@@ -314,13 +330,11 @@ def mark_star_locus(stars: Stars, *, pixel_noise: float = 0.0) -> NDArray[np.boo
     if len(stars) < 2:
         return np.ones(len(stars), dtype=bool)
     sigma_px = stars.sigma_px
-    noise_scales = np.clip(LOCUS_REFERENCE_SNR / np.maximum(estimate_snr(stars, pixel_noise), 1.0), 1.0, 5.0)
-    widths = np.array([LOCUS_SIZE_WIDTH, LOCUS_ELLIPTICITY_WIDTH, LOCUS_ELLIPTICITY_WIDTH])
-    points = np.column_stack((np.log(np.maximum(sigma_px, 1e-3)), stars.e1, stars.e2)) / widths
+    points, noise_scales = _locate_shapes(stars, pixel_noise)
     weights = np.where(sigma_px < UNDERSAMPLED_PX, UNDERSAMPLED_WEIGHT, 1.0) / np.sqrt(noise_scales)
     densest = _find_locus(points[:N_LOCUS_SOURCES], noise_scales[:N_LOCUS_SOURCES], weights[:N_LOCUS_SOURCES])
     keep = np.asarray(((points - densest) ** 2).sum(axis=1) <= (1.5 * np.sqrt(noise_scales)) ** 2, dtype=bool)
-    min_scatter = noise_scales[:, None] * (MIN_SCATTER / widths)
+    min_scatter = noise_scales[:, None] * (MIN_SCATTER / LOCUS_WIDTHS)
     for _ in range(3):
         centre = medians(points[keep].T)
         scatter = MAD_TO_SIGMA * medians(np.abs(points[keep] - centre).T)
@@ -335,3 +349,51 @@ def mark_star_locus(stars: Stars, *, pixel_noise: float = 0.0) -> NDArray[np.boo
     if np.count_nonzero(keep) >= MIN_LOCUS_FOR_GALAXY_CUT and np.mean(size > size[keep].max()) > GALAXY_FRACTION:
         keep &= size <= percentiles(size[keep], 10.0)[0] + GALAXY_CUT_DISTANCE * np.sqrt(noise_scales)
     return keep
+
+
+def mark_local_loci(stars: Stars, *, pixel_noise: float = 0.0) -> NDArray[np.bool_]:
+    """Return the PSF stars together with the sources that have the shape of most of their neighbours.
+
+    A tilted sensor or coma gives each part of the field its own locus, of which `mark_star_locus` finds only one. Galaxies
+    and hits are spread among the stars, and their shapes do not agree.
+
+    Returns
+    -------
+    is_psf : ndarray of shape (n,), bool
+    """
+    is_psf = stars.is_psf
+    if len(stars) < N_LOCAL_SOURCES or not is_psf.any():
+        return is_psf
+    minor_px = stars.sigma_px**2 / stars.major_px
+    others = np.flatnonzero(~is_psf & (minor_px > MIN_LOCAL_WIDTH * medians(minor_px[is_psf])))
+    distances = (stars.x[others, None] - stars.x) ** 2 + (stars.y[others, None] - stars.y) ** 2
+    nearest = np.argpartition(distances, N_LOCAL_SOURCES - 1, axis=1)[:, :N_LOCAL_SOURCES]
+
+    points, noise_scales = _locate_shapes(stars, pixel_noise)
+    centres = medians(points[nearest].swapaxes(1, 2))
+    limits = MAX_LOCAL_DISTANCE * np.sqrt(noise_scales)
+    n_alike = (np.linalg.norm(points[nearest] - centres[:, None], axis=2) <= limits[nearest]).sum(axis=1)
+    is_alike = np.linalg.norm(points[others] - centres, axis=1) <= limits[others]
+
+    # Where the PSF stars are among the neighbours, they show the local shape, and the others are wider for another reason.
+    n_psf_stars = is_psf[nearest].sum(axis=1)
+    with_local = is_psf.copy()
+    with_local[others] = is_alike & (n_alike >= MIN_LOCAL_STARS) & (n_psf_stars <= N_LOCAL_SOURCES - MIN_LOCAL_STARS)
+
+    if MIN_SOURCES_FOR_GRADIENT <= len(stars) <= MAX_SOURCES_FOR_GRADIENT and not with_local[others].all():
+        with_local[others] |= _mark_gradient(stars, points, limits)[others]
+    return with_local
+
+
+def _mark_gradient(stars: Stars, points: NDArray[np.float64], limits: NDArray[np.float64]) -> NDArray[np.bool_]:
+    """Mark the sources whose shape changes linearly over the field, if nearly all do so and no single shape fits them."""
+    design = np.column_stack([np.ones(len(stars)), stars.x, stars.y])
+    weights = 1.0 / limits
+    for _ in range(5):
+        terms = np.linalg.lstsq(design * weights[:, None], points * weights[:, None])[0]
+        distances = np.linalg.norm(points - design @ terms, axis=1) / limits
+        weights = 1.0 / (limits * np.sqrt(1.0 + distances**2))
+
+    is_on_gradient: NDArray[np.bool_] = distances <= 1.0
+    is_uniform = np.linalg.norm(points - medians(points.T), axis=1) <= limits
+    return is_on_gradient & bool(is_on_gradient.mean() >= MIN_FRACTION_ON_GRADIENT > is_uniform.mean())

@@ -13,6 +13,7 @@ import os
 import subprocess
 import sys
 import threading
+from collections.abc import Sequence
 from typing import Any, BinaryIO
 
 import numpy as np
@@ -38,20 +39,22 @@ class DecoderProcess:
         self._process: subprocess.Popen[bytes] | None = None
         self._owner_pid = 0
 
-    def decode(self, data: bytes, *, timeout_s: float = TIMEOUT_S) -> NDArray[Any]:
-        """Return the pixels of a file's first extension.
+    def decode(
+        self, *parts: bytes | memoryview, planes: Sequence[int] = (0,), timeout_s: float = TIMEOUT_S
+    ) -> NDArray[Any]:
+        """Return the stored values of some planes of a file's first extension, without BSCALE and BZERO.
 
         Parameters
         ----------
-        data
-            A FITS file with an empty primary HDU and one extension.
+        *parts
+            The consecutive parts of a FITS file with an empty primary HDU and one extension.
         timeout_s
             Timeout, after which the process is killed.
 
         Returns
         -------
-        pixels : ndarray
-            With the shape and dtype from astropy, in native byte order.
+        pixels : ndarray of shape (n_planes, n_rows, n_columns)
+            With the dtype from astropy, in native byte order.
 
         Raises
         ------
@@ -71,7 +74,8 @@ class DecoderProcess:
             timer = threading.Timer(timeout_s, kill_process)
             timer.start()
             try:
-                process.stdin.write(_encode_message(data))
+                _write_message(process.stdin, encode_json(list(planes)))
+                _write_message(process.stdin, *parts)
                 process.stdin.flush()
                 response = json.loads(_read_message(process.stdout))
                 pixel_bytes = _read_message(process.stdout)
@@ -83,7 +87,7 @@ class DecoderProcess:
                 timer.cancel()
         if "error" in response:
             raise CorruptRawError(response["error"])
-        return np.frombuffer(bytearray(pixel_bytes), dtype=response["dtype"]).reshape(response["shape"])
+        return np.frombuffer(pixel_bytes, dtype=response["dtype"]).reshape(response["shape"])
 
     def _ensure_process(self) -> subprocess.Popen[bytes]:
         """Return the process; start a new one if there is none, it has ended, or it belongs to our parent process."""
@@ -113,27 +117,32 @@ class DecoderProcess:
         process.wait()
 
 
-def _encode_message(data: bytes) -> bytes:
-    return len(data).to_bytes(LENGTH_PREFIX_BYTES, "little") + data
+def _write_message(stream: Any, *parts: bytes | memoryview) -> None:
+    stream.write(sum(map(len, parts)).to_bytes(LENGTH_PREFIX_BYTES, "little"))
+    stream.writelines(parts)
 
 
-def _read_message(stream: Any) -> bytes:
+def _read_message(stream: Any) -> bytearray:
     """Read the length prefix of the next message, then the message; raise EOFError if the stream ends early."""
     length_prefix = stream.read(LENGTH_PREFIX_BYTES)
     if len(length_prefix) < LENGTH_PREFIX_BYTES:
         raise EOFError("no response")
-    n_bytes = int.from_bytes(length_prefix, "little")
-    message: bytes = stream.read(n_bytes)
-    if len(message) < n_bytes:
+    message = bytearray(int.from_bytes(length_prefix, "little"))
+    if stream.readinto(message) < len(message):
         raise EOFError("incomplete response")
     return message
 
 
-def _decode(data: bytes) -> NDArray[Any]:
+def _decode(data: bytearray, planes: Sequence[int]) -> NDArray[Any]:
     from astropy.io import fits
 
-    with fits.open(io.BytesIO(data), memmap=False) as hdus:
-        pixels = np.asarray(hdus[1].data)
+    with fits.open(io.BytesIO(data), memmap=False, do_not_scale_image_data=True) as hdus:
+        image = hdus[1]
+        # A section decodes only the tiles that it needs, but does so for each plane again.
+        has_tiles_of_one_plane = len(image.shape) > 2 and max(image.tile_shape[:-2]) == 1
+        source = image.section if has_tiles_of_one_plane else np.asarray(image.data)
+        positions = (np.unravel_index(plane, image.shape[:-2]) for plane in planes)
+        pixels = np.array([source[tuple(map(int, position))] for position in positions])
     if pixels.dtype.kind not in "iuf":
         raise ValueError(f"no pixels, but {pixels.dtype}")
     return np.ascontiguousarray(pixels, dtype=pixels.dtype.newbyteorder("="))
@@ -141,20 +150,22 @@ def _decode(data: bytes) -> NDArray[Any]:
 
 def serve_requests(requests: BinaryIO, responses: BinaryIO) -> None:
     """Decode the requested files one by one until the input ends."""
-    while True:
-        try:
-            fits_bytes = _read_message(requests)
-        except EOFError:
-            return
-        pixel_bytes = b""
-        try:
-            pixels = _decode(fits_bytes)
-            response = {"dtype": pixels.dtype.str, "shape": pixels.shape}
-            pixel_bytes = pixels.tobytes()
-        except Exception as error:  # noqa: BLE001 - the caller gets any error that a bad file causes in astropy
-            response = {"error": str(error) or type(error).__name__}
-        responses.writelines(map(_encode_message, (encode_json(response), pixel_bytes)))
-        responses.flush()
+    with contextlib.suppress(EOFError):
+        while True:
+            _answer(json.loads(_read_message(requests)), _read_message(requests), responses)
+
+
+def _answer(planes: Sequence[int], fits_bytes: bytearray, responses: BinaryIO) -> None:
+    pixel_bytes = memoryview(b"")
+    try:
+        pixels = _decode(fits_bytes, planes)
+        response = {"dtype": pixels.dtype.str, "shape": pixels.shape}
+        pixel_bytes = pixels.data.cast("B")
+    except Exception as error:  # noqa: BLE001 - the caller gets any error that a bad file causes in astropy
+        response = {"error": str(error) or type(error).__name__}
+    _write_message(responses, encode_json(response))
+    _write_message(responses, pixel_bytes)
+    responses.flush()
 
 
 def main() -> None:

@@ -133,7 +133,7 @@ def infer_definition(instrument: str, files: Sequence[SampleRaw], *, name: str =
         "ccd_types:",
     ]
     pixel_comment = "size of a pixel, as binned" + (
-        "; x_mm and y_mm scale with it" if len(layout.detectors) > 1 else ""
+        "; if you change it, scale x_mm and y_mm too" if len(layout.detectors) > 1 else ""
     )
     if (y_binning := values.integer("YBINNING", "CCDYBIN", "DETYBIN", low=1, high=64)) not in {
         None,

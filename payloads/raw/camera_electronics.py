@@ -3,18 +3,23 @@
 import math
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import numpy as np
 from numpy.typing import NDArray
 
-from payloads.isr.statistics import clipped_statistics
 from payloads.raw.camera_layout import InferredAmp, InferredLayout
-from payloads.raw.segments import max_representable_adu, read_pixels
+from payloads.raw.pixels import max_representable_adu
+from payloads.raw.planes import read_middle_plane
+from rapid.base.runtime.lazy_modules import lazy_module
 from rapid.definitions.camera.sections import Section
 from rapid.definitions.exposure.fits_header import FitsStructure, Hdu
 from rapid.definitions.exposure.header_values import HeaderValues
 
+if TYPE_CHECKING:
+    from payloads.isr import statistics as kernels
+else:
+    kernels = lazy_module("payloads.isr.statistics")  # It loads numba, which a reader of headers does not need.
 _GAIN_KEYS = ("EGAIN", "GAINA", "ESO DET OUT1 CONAD", "CCDGAIN", "E-GAIN", "GAIN_E", "EPERADU")
 """Keys with the gain in electron/ADU. GAIN is ambiguous, because many programs write the camera's gain setting there."""
 
@@ -31,6 +36,9 @@ _NOISE_KEYS = (
 )
 _SATURATION_KEYS = ("SATURATE", "SATURATA", "SATLEVEL", "MAXLIN", "SATURATI", "SATUR", "FULLWELL")
 DEFAULT_NOISE_E = 5.0
+MAX_SECTION_PIXELS = 4096 * 4096
+"""Number of pixels beyond which a measurement would only cost more memory."""
+
 MIN_NOISE_PIXELS = 500
 """Minimum number of pixels for measuring the read noise."""
 
@@ -109,12 +117,12 @@ def measure_noise_adu(structure: FitsStructure, image: Hdu, amp: InferredAmp, *,
     section = amp.overscan or amp.overscan_rows or (amp.data if is_bias else None)
     if section is None:
         return None
-    pixels = _extract_section(read_pixels(structure, image), section)
-    if pixels.size < MIN_NOISE_PIXELS or pixels.shape[1] < 2:
+    pixels = _extract_section(read_middle_plane(structure, image), section)
+    if pixels.size < MIN_NOISE_PIXELS or pixels.shape[1] < 3:
         return None
-    # Differences between neighbouring pixels cancel the bias level.
-    differences = np.diff(pixels, axis=1)
-    statistics = clipped_statistics(differences[np.isfinite(differences)].astype(np.float32))
+    # Differences cancel the bias level. Adjacent pixels may have different colours, to which a driver gives other gains.
+    differences = pixels[:, 2:] - pixels[:, :-2]
+    statistics = kernels.clipped_statistics(differences[np.isfinite(differences)].astype(np.float32))
     noise_of_differences = statistics[2] if statistics else 0.0
     return noise_of_differences / math.sqrt(2.0) if noise_of_differences > 0 else None
 
@@ -134,14 +142,14 @@ def measure_gain(flats: Sequence[FitsStructure], biases: Sequence[FitsStructure]
     """
     if amp.overscan is None and amp.overscan_rows is None and not biases:
         return None
-    images = [read_pixels(raw, raw.images[0]) for raw in flats]
+    images = [read_middle_plane(raw, raw.images[0]) for raw in flats]
     overscan = amp.overscan or amp.overscan_rows
     bias_pixels = (
         _extract_section(images[0], overscan)
         if overscan
-        else _extract_section(read_pixels(biases[0], biases[0].images[0]), amp.data)[::2, ::2]
+        else _extract_section(read_middle_plane(biases[0], biases[0].images[0]), amp.data)[::2, ::2]
     )
-    bias_statistics = clipped_statistics(bias_pixels.ravel())
+    bias_statistics = kernels.clipped_statistics(bias_pixels.ravel())
     if bias_statistics is None:
         return None
     first_flat, second_flat = (_extract_section(image, amp.data)[::2, ::2] - bias_statistics[1] for image in images)
@@ -153,7 +161,7 @@ def measure_gain(flats: Sequence[FitsStructure], biases: Sequence[FitsStructure]
     ):
         return None
     flux_ratio = float(np.nansum(first_flat) / np.nansum(second_flat))
-    difference_statistics = clipped_statistics((first_flat - flux_ratio * second_flat).ravel())
+    difference_statistics = kernels.clipped_statistics((first_flat - flux_ratio * second_flat).ravel())
     read_variance = (1.0 + flux_ratio**2) * bias_statistics[2] ** 2
     if difference_statistics is None or difference_statistics[2] ** 2 <= MIN_VARIANCE_RATIO * read_variance:
         return None
@@ -161,15 +169,23 @@ def measure_gain(flats: Sequence[FitsStructure], biases: Sequence[FitsStructure]
 
 
 def _extract_section(image: NDArray[Any], section: Section) -> NDArray[np.float64]:
+    """Return the pixels of a section, or the central rows of one that has more than `MAX_SECTION_PIXELS`."""
     x1, x2, y1, y2 = section
-    return image[y1 - 1 : y2, x1 - 1 : x2].astype(np.float64)
+    pixels = image[y1 - 1 : y2, x1 - 1 : x2]
+    margin = max(len(pixels) - MAX_SECTION_PIXELS // max(pixels.shape[1], 1), 0) // 4 * 2  # It keeps a colour pattern.
+    return pixels[margin : len(pixels) - margin].astype(np.float64)
 
 
 def measure_adu_step(files: Sequence[FitsStructure]) -> int:
     """Return the spacing of the ADU values in raws: 16 or 4 if a driver has scaled 12 or 14 bits to 16, otherwise 1."""
-    images = (read_pixels(raw, raw.images[0]) for raw in files[:MAX_FILES_READ])
-    counts = np.unique(np.concatenate([pixels[:: max(1, len(pixels) // 200)].ravel() for pixels in images]))
-    counts = counts[counts < MIN_16_BIT_SATURATION_ADU]  # some drivers set all bits of a saturated pixel
+    counts = np.zeros(0, np.uint8)
+    for raw in files[:MAX_FILES_READ]:
+        pixels = read_middle_plane(raw, raw.images[0])
+        sample = pixels[:: max(1, len(pixels) // 200)]
+        sample = sample[sample < MIN_16_BIT_SATURATION_ADU]  # some drivers set all bits of a saturated pixel
+        if (sample % 4).any():
+            return 1
+        counts = np.union1d(counts, sample)
     return next((step for step in (16, 4) if len(counts) > 2 and not (counts % step).any()), 1)
 
 
@@ -183,7 +199,7 @@ def estimate_saturation_adu(files: Sequence[FitsStructure]) -> float:
     type_maximum = min(max_representable_adu(raw.images[0]) for raw in files)
     peak, is_clipped = 0, False
     for structure in files[:MAX_FILES_READ]:
-        pixels = read_pixels(structure, structure.images[0])
+        pixels = read_middle_plane(structure, structure.images[0])
         image_maximum = int(np.nanmax(pixels, initial=0))
         if image_maximum > MIN_16_BIT_SATURATION_ADU and type_maximum <= MAX_16_BIT_ADU:
             return type_maximum  # no other file can change this

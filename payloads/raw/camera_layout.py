@@ -8,7 +8,8 @@ from dataclasses import dataclass, field, replace
 from typing import Any
 
 from payloads.raw.camera_mosaic import place_by_wcs
-from payloads.raw.segments import drop_auxiliary_images, image_shape
+from payloads.raw.pixels import image_shape
+from payloads.raw.segments import drop_auxiliary_images
 from rapid.definitions.camera.sections import Section, parse_section
 from rapid.definitions.exposure.detector_files import DETECTOR_KEYS
 from rapid.definitions.exposure.fits_header import Hdu
@@ -231,7 +232,8 @@ def _make_detector(number: int, label: str, images: list[Hdu]) -> InferredDetect
     is_upside_down = (
         len(ccd_sections) == 1 and ccd_sections[0][0] > ccd_sections[0][1] and ccd_sections[0][2] > ccd_sections[0][3]
     )
-    return InferredDetector(number, f"CCD_{slot}", tuple(images), x_px, y_px, n_quarter=2 * is_upside_down)
+    name = slot if slot[:1].isalpha() else f"CCD_{slot}"  # A bare number would be taken for a detector's id.
+    return InferredDetector(number, name, tuple(images), x_px, y_px, n_quarter=2 * is_upside_down)
 
 
 def _find_amps(image: Hdu, number: int, name: str) -> tuple[list[InferredAmp], str | None]:

@@ -9,7 +9,8 @@ from typing import NamedTuple
 import numpy as np
 
 from payloads.raw.camera_samples import SampleRaw, merged_header, read_header_values, read_image_type
-from payloads.raw.segments import drop_auxiliary_images, image_shape
+from payloads.raw.pixels import image_shape
+from payloads.raw.segments import drop_auxiliary_images
 from rapid.definitions.exposure.common_keys import FILTER_KEYS, find_begin
 from rapid.definitions.exposure.fits_header import Hdu
 from rapid.definitions.exposure.header_values import HeaderValues

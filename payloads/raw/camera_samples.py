@@ -5,7 +5,7 @@ from collections.abc import Sequence
 from pathlib import Path
 from typing import Any
 
-from payloads.raw.segments import image_shape
+from payloads.raw.pixels import image_shape
 from rapid.base.text.plurals import pluralize
 from rapid.definitions.exposure.common_keys import IMAGE_TYPE_KEYS
 from rapid.definitions.exposure.fits_header import FitsStructure

@@ -7,6 +7,8 @@ altitudes of the targets then give the latitude. One altitude usually fits two l
 import math
 import statistics
 from collections.abc import Sequence
+from datetime import timedelta
+from itertools import pairwise
 
 import erfa
 import numpy as np
@@ -15,6 +17,7 @@ from payloads.raw.camera_lines import GUESS_MARKER, format_value_line
 from payloads.raw.camera_samples import SampleRaw, read_header_values, read_image_type
 from payloads.raw.known_instruments import InstrumentPreset
 from rapid.base.runtime.numbers import wrap_to_180_deg
+from rapid.definitions.camera.headers import TimeKey
 from rapid.definitions.exposure.airmass_check import (
     LATITUDE_KEYS,
     TimeAndPointing,
@@ -37,6 +40,10 @@ SkyExposure = tuple[HeaderValues, TimeAndPointing]
 """The header of an on-sky exposure, with the time and pointing that were read from it."""
 
 _SIDEREAL_TIME_KEYS = ("LST", "ST", "LST-OBS", "SIDTIME", "SIDEREAL", "LSTSTART", "LST-STR", "TELLST")
+
+MAX_ZONE_H = 14
+PACIFIC_NIGHT_UTC_H = (7.0, 14.0)
+"""Hours of UTC at which it is dark only where a night can also include 12:00, from India to America."""
 
 MAX_LONGITUDE_SCATTER_DEG = 2.0
 """Maximum distance of an exposure's longitude from the median. It allows for headers written minutes after the start."""
@@ -172,7 +179,23 @@ def _derive_site(values: HeaderValues, exposures: Sequence[SkyExposure]) -> list
         # A longitude without a latitude would give wrong twilight times, so use it only for the start of the observing day.
         noon_utc_h = round(12.0 - derived_longitude_deg / 15.0, 1) % 24.0
         lines.append(format_value_line("night_turns_utc_h", noon_utc_h, 12.0, "local noon, from the sidereal time"))
+    elif not longitude_deg and (turn := _find_night_turn(values, exposures)):
+        lines.append(format_value_line("night_turns_utc_h", None, *turn))
     return lines
+
+
+def _find_night_turn(values: HeaderValues, exposures: Sequence[SkyExposure]) -> tuple[float, str] | None:
+    """Return the hour of UTC at which the observing day changes, and its source; None if noon at Greenwich will do."""
+    utc, local = find_begin(values), find_begin(values, TimeKey(keys=("DATE-LOC",)))
+    if utc and local and 0 < abs(zone_h := round((local - utc) / timedelta(hours=1))) <= MAX_ZONE_H:
+        return float(max(12 - zone_h, 0) % 24), "local noon, from DATE-LOC"
+
+    starts = [observation.begin_utc for _, observation in exposures if observation.begin_utc]
+    hours = sorted(start.hour + start.minute / 60 for start in starts)
+    if not any(PACIFIC_NIGHT_UTC_H[0] <= hour <= PACIFIC_NIGHT_UTC_H[1] for hour in hours):
+        return None
+    gap_h, last_h = max((later - earlier, earlier) for earlier, later in pairwise([*hours, hours[0] + 24]))
+    return float(round(last_h + gap_h / 2) % 24), "the middle of the daily gap between the exposures"
 
 
 def _list_sky_exposures(files: Sequence[SampleRaw]) -> list[SkyExposure]:

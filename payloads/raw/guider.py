@@ -13,8 +13,8 @@ from numpy.typing import NDArray
 
 from payloads.plugin import Frame
 from payloads.quantiles import robust_scatter
+from payloads.raw.pixels import read_pixels
 from payloads.raw.rice_hdu import padded_file_buffer
-from payloads.raw.segments import read_pixels
 from rapid.definitions.exposure.fits_header import FitsStructure
 from rapid.errors import CorruptRawError
 
@@ -46,7 +46,7 @@ def measure_centroid(stamp: NDArray[np.float32], *, threshold_sigma: float = 5.0
 
 
 @dataclass(frozen=True)
-class Stamp:
+class GuiderStamp:
     """One stamp of a guider file.
 
     Attributes
@@ -60,7 +60,7 @@ class Stamp:
     time: float | str | None
 
 
-def read_stamps(structure: FitsStructure) -> Iterator[Stamp]:
+def read_stamps(structure: FitsStructure) -> Iterator[GuiderStamp]:
     """Yield the stamps of a guider file in the order taken.
 
     Raises
@@ -76,7 +76,7 @@ def read_stamps(structure: FitsStructure) -> Iterator[Stamp]:
     for index in indices:
         hdu = structure.hdus[index]
         image = read_pixels(structure, hdu, buffer).astype(np.float32)
-        yield Stamp(image, hdu.header.get("STMPTMJD") or hdu.header.get("STMPTIME"))
+        yield GuiderStamp(image, hdu.header.get("STMPTMJD") or hdu.header.get("STMPTIME"))
 
 
 def measure_stamps(structure: FitsStructure, frame: Frame) -> None:

@@ -2,14 +2,19 @@
 
 import re
 from dataclasses import dataclass
+from typing import TYPE_CHECKING
 
 import numpy as np
 from numpy.typing import NDArray
 
-from payloads.raw import rice
+from rapid.base.runtime.lazy_modules import lazy_module
 from rapid.definitions.exposure.fits_header import FitsStructure, Hdu
 from rapid.errors import CorruptRawError
 
+if TYPE_CHECKING:
+    from payloads.raw import rice
+else:
+    rice = lazy_module("payloads.raw.rice")  # It loads numba, which a reader of headers does not need.
 MAX_BLOCK_SIZE = 1 << 16
 
 
@@ -90,8 +95,8 @@ class RiceTiles:
 def find_rice_tiles(structure: FitsStructure, hdu: Hdu) -> RiceTiles | None:
     """Return the tiles of an HDU; None if astropy must decode it.
 
-    Our decoder reads integer images with tiles of complete rows, without null values, and with an offset within 32
-    bits.
+    Our decoder reads integer images of one plane with tiles of complete rows, without null values, and with an offset
+    within 32 bits.
 
     Raises
     ------
@@ -111,6 +116,7 @@ def find_rice_tiles(structure: FitsStructure, hdu: Hdu) -> RiceTiles | None:
     column_format = re.match(r"^\s*1?([PQ])B", str(header.get("TFORM1", "")))
     if not (
         str(header.get("ZCMPTYPE")).strip() in {"RICE_1", "RICE_ONE"}
+        and hdu.n_planes == 1
         and header.get("TFIELDS") == 1
         and str(header.get("TTYPE1")).strip() == "COMPRESSED_DATA"
         and header.get("ZTILE1", nx) == nx

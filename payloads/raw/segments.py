@@ -1,31 +1,34 @@
 """Read the segments of a raw, which are the images of its amplifiers, as one array of counts.
 
-Uncompressed image HDUs and RICE_1-compressed ones are decoded here; astropy decodes other compressions, in a separate
-process. If a raw's overscan differs in size from that in the camera's definition (older readouts, test stands), the
+`payloads.raw.pixels` decodes each image. If a raw's overscan differs in size from that in the camera's definition (older readouts, test stands), the
 header's DATASEC locates the imaging pixels, provided that their size matches the definition.
 """
 
 import re
 from collections.abc import Sequence
 from dataclasses import dataclass
-from math import inf, prod
-from typing import Any, NamedTuple
+from math import prod
+from typing import Any
 
 import numpy as np
 from numpy.typing import NDArray
 
-from payloads.raw.apart import decoder
+from payloads.raw.pixels import (
+    StoredCounts,
+    decode_image,
+    image_shape,
+    max_representable_adu,
+    read_blank,
+    read_pixels,
+    view_counts,
+)
 from payloads.raw.rice_hdu import RiceTiles, find_rice_tiles, padded_file_buffer
 from rapid.base.text.plurals import pluralize
 from rapid.definitions.camera.models import Amp, Box, Detector, describe_segment
 from rapid.definitions.camera.sections import parse_section as parse_section
 from rapid.definitions.camera.sections import section_size
-from rapid.definitions.exposure.card_parsing import MAX_PIXELS
-from rapid.definitions.exposure.fits_header import BLOCK_BYTES, CARD_BYTES, FitsStructure, Hdu
+from rapid.definitions.exposure.fits_header import FitsStructure, Hdu
 from rapid.errors import CorruptRawError, UnlikeCameraError
-
-MAX_TABLE_COLUMNS = 999
-"""Maximum number of table columns in the FITS standard; a compressed image has one to seven."""
 
 _AUXILIARY_HDU_NAME = re.compile(r"^(MASK|BPM|DQ|FLAG|ERR|VAR|UNCERT|WEIGHT|WHT|THUMB|PREVIEW)", re.IGNORECASE)
 
@@ -44,37 +47,6 @@ class Segments:
 
     pixels: NDArray[Any]
     amps: tuple[Amp, ...]
-
-
-class StoredCounts(NamedTuple):
-    """The big-endian values of an image as they are in its file, and the offset that converts them to counts (BZERO)."""
-
-    values: NDArray[Any]
-    offset: int
-
-    @property
-    def is_float(self) -> bool:
-        """Whether the values are floats. Their offset is 0."""
-        return self.values.dtype.kind == "f"
-
-
-def image_shape(hdu: Hdu) -> tuple[int, int]:
-    """Return rows and columns of an image HDU.
-
-    Raises
-    ------
-    CorruptRawError
-        Raised for an impossible size.
-    """
-    prefix = "Z" if hdu.is_compressed_image else ""
-    nx, ny = hdu.header.get(f"{prefix}NAXIS1"), hdu.header.get(f"{prefix}NAXIS2")
-    # Not isinstance, because True is an int, too.
-    if type(nx) is not int or type(ny) is not int or nx < 1 or ny < 1:
-        raise CorruptRawError(f"HDU {hdu.index} ({hdu.name}): impossible size {nx} x {ny}", hdu=hdu.index)
-    if nx * ny > MAX_PIXELS:
-        reason = f"impossible size {nx} x {ny}; the limit is {MAX_PIXELS:,} pixels per segment"
-        raise CorruptRawError(f"HDU {hdu.index} ({hdu.name}): {reason}", hdu=hdu.index)
-    return ny, nx
 
 
 def _with_header_geometry(amp: Amp, hdu: Hdu, shape: tuple[int, int]) -> Amp:
@@ -156,145 +128,6 @@ def _match_amps_to_hdus(structure: FitsStructure, detector: Detector) -> list[tu
         f"{pluralize(candidates, 'segment')} where {detector.name} has {pluralize(detector.amps, 'amp')} (missing: {', '.join(missing)})",
         missing=missing,
     )
-
-
-def _decode_uncompressed(structure: FitsStructure, hdu: Hdu, shape: tuple[int, ...]) -> NDArray[Any]:
-    dtypes = {8: "u1", 16: ">i2", 32: ">i4", 64: ">i8", -32: ">f4", -64: ">f8"}
-    dtype = np.dtype(dtypes[int(hdu.header["BITPIX"])])
-    n = shape[0] * shape[1]
-    start = hdu.data_offset + _middle_plane(hdu) * n * dtype.itemsize
-    return np.frombuffer(structure.data, dtype=dtype, count=n, offset=start).reshape(shape)
-
-
-def _view_counts(structure: FitsStructure, hdu: Hdu) -> StoredCounts | None:
-    """Return an uncompressed image of up to 32 bits without copying it; None if it needs more than a small offset."""
-    bscale, bzero = _read_scaling(hdu.header)
-    if hdu.is_compressed_image or abs(hdu.header["BITPIX"]) > 32 or _read_blank(hdu) is not None:
-        return None
-    max_offset = 1 << 30 if hdu.header["BITPIX"] in {8, 16} else 0
-    if bscale != 1.0 or not abs(bzero) <= max_offset or bzero != int(bzero):
-        return None
-    return StoredCounts(_decode_uncompressed(structure, hdu, image_shape(hdu)), int(bzero))
-
-
-def _middle_plane(hdu: Hdu) -> int:
-    """Return the plane to measure, which is the green one of a colour image or the middle one of a time series."""
-    return hdu.n_planes // 2
-
-
-def _read_blank(hdu: Hdu) -> int | None:
-    """Return the count that marks a blank pixel in an integer image; None if there is none."""
-    blank = hdu.header.get("BLANK")
-    bscale, bzero = _read_scaling(hdu.header)
-    bits = hdu.header.get("ZBITPIX" if hdu.is_compressed_image else "BITPIX")
-    is_integer = isinstance(bits, int) and bits > 0 and bscale == 1.0 and bzero == int(bzero)
-    return blank + int(bzero) if is_integer and type(blank) is int and abs(blank) < 1 << 62 else None
-
-
-def _extract_extension(structure: FitsStructure, hdu: Hdu) -> bytes:
-    """Return a FITS file with only this extension, so that astropy neither reads nor fails on the other HDUs."""
-    begin = structure.hdus[hdu.index - 1].end_offset
-    content = bytes(structure.data[begin : hdu.data_offset + hdu.data_length])
-    cards = [f"{key:8}= {value:>20}" for key, value in (("SIMPLE", "T"), ("BITPIX", "8"), ("NAXIS", "0"))]
-    primary = "".join(card.ljust(CARD_BYTES) for card in (*cards, "END"))
-    return primary.ljust(BLOCK_BYTES).encode() + content.ljust(-(-len(content) // BLOCK_BYTES) * BLOCK_BYTES, b"\0")
-
-
-def _decode_astropy(structure: FitsStructure, hdu: Hdu, shape: tuple[int, ...]) -> NDArray[Any]:
-    n_fields = hdu.header.get("TFIELDS")
-    if not isinstance(n_fields, int) or not 1 <= n_fields <= MAX_TABLE_COLUMNS:
-        # Astropy looks up the header keys of every column, which would take a minute for a million columns.
-        raise CorruptRawError(f"{hdu.name or hdu.index}: TFIELDS is {n_fields!r}", hdu=hdu.index, field="TFIELDS")
-    try:
-        data = decoder.decode(_extract_extension(structure, hdu))
-    except CorruptRawError as error:
-        raise CorruptRawError(f"{hdu.name or hdu.index}: cannot be decoded: {error.message}", hdu=hdu.index) from error
-    if data.ndim > len(shape):
-        data = data.reshape(-1, *data.shape[-2:])[_middle_plane(hdu)]
-    if data.shape != shape:
-        raise CorruptRawError(f"{hdu.name or hdu.index}: decodes to {data.shape}, not {shape}", hdu=hdu.index)
-    return data
-
-
-def _read_scaling(header: dict[str, Any]) -> tuple[float, float]:
-    bscale, bzero = header.get("BSCALE", 1.0), header.get("BZERO", 0.0)
-    return (
-        float(bscale) if isinstance(bscale, int | float) else 1.0,
-        float(bzero) if isinstance(bzero, int | float) else 0.0,
-    )
-
-
-def max_representable_adu(hdu: Hdu) -> float:
-    """Return the largest count that the data type of an image can represent [ADU]; infinite for floats."""
-    bits = hdu.header.get("ZBITPIX" if hdu.is_compressed_image else "BITPIX")
-    if not isinstance(bits, int) or bits <= 0:
-        return inf
-    bscale, bzero = _read_scaling(hdu.header)
-    return (255 if bits == 8 else (1 << (bits - 1)) - 1) * bscale + bzero
-
-
-def decode_image(
-    structure: FitsStructure, buffer: NDArray[np.uint8], hdu: Hdu, out: NDArray[np.int32]
-) -> NDArray[Any] | None:
-    """Decode an image HDU into ``out``; return its pixels instead if they are not all 32-bit integers.
-
-    Pixels that are blank according to the header are then NaN. With several planes, the middle one is decoded.
-
-    Parameters
-    ----------
-    buffer : ndarray of uint8
-        The file; for a compressed HDU, it must extend `payloads.raw.rice.WINDOW_BYTES` beyond the HDU.
-    out : ndarray of shape (n_rows, n_columns), int32
-        Output; must be C-contiguous.
-
-    Raises
-    ------
-    CorruptRawError
-        Raised if it is damaged; the message names the HDU.
-    """
-    tiles = find_rice_tiles(structure, hdu) if hdu.is_compressed_image else None
-    if tiles is not None:
-        tiles.decode(buffer, out)
-        return _with_blanks(out, hdu)
-    if (stored := _view_counts(structure, hdu)) is not None and not stored.is_float:
-        np.add(stored.values, np.int32(stored.offset), out=out)
-        return None
-    data: NDArray[Any]
-    if hdu.is_compressed_image:
-        data = _decode_astropy(structure, hdu, out.shape)
-    else:
-        data = _decode_uncompressed(structure, hdu, out.shape)
-        bscale, bzero = _read_scaling(hdu.header)
-        if data.dtype.kind in "iu" and bscale == 1.0 and bzero == int(bzero):
-            if bzero:
-                data = data.astype(np.int64) + int(bzero)
-        else:
-            data = data * bscale + bzero
-    if data.dtype.kind not in "iu":
-        return data
-    limits = np.iinfo(np.int32)
-    may_exceed_int32 = data.dtype.itemsize > 4 or (data.dtype.kind == "u" and data.dtype.itemsize == 4)
-    if may_exceed_int32 and (int(data.min()) < limits.min or int(data.max()) > limits.max):
-        return data.astype(np.float64)
-    np.copyto(out, data, casting="unsafe")
-    return _with_blanks(out, hdu)
-
-
-def read_pixels(structure: FitsStructure, hdu: Hdu, buffer: NDArray[np.uint8] | None = None) -> NDArray[Any]:
-    """Return the pixels of an image HDU, as 32-bit integers if they fit. The arguments are those of `decode_image`."""
-    if buffer is None:
-        buffer = padded_file_buffer(structure, hdu.data_offset + hdu.data_length)
-    integers = np.empty(image_shape(hdu), dtype=np.int32)
-    floats = decode_image(structure, buffer, hdu, integers)
-    return integers if floats is None else floats
-
-
-def _with_blanks(pixels: NDArray[np.int32], hdu: Hdu) -> NDArray[np.float32] | None:
-    """Return the pixels with NaN for blank ones; None if there is none."""
-    blank = _read_blank(hdu)
-    if blank is None or not (is_blank := pixels == blank).any():
-        return None
-    return np.where(is_blank, np.float32(np.nan), pixels.astype(np.float32))
 
 
 class SegmentExtractor:
@@ -401,7 +234,7 @@ class UndecodedSegments:
     def tiles(self, index: int) -> RiceTiles | None:
         """Return a segment's tiles; None if our decoder cannot read them."""
         hdu = self._amp_hdu_pairs[index][1]
-        if self._segment_extractor is not None or not hdu.is_compressed_image or _read_blank(hdu) is not None:
+        if self._segment_extractor is not None or not hdu.is_compressed_image or read_blank(hdu) is not None:
             return None
         return find_rice_tiles(self._structure, hdu)
 
@@ -409,7 +242,7 @@ class UndecodedSegments:
         """Return a segment without decoding it; None unless it is a whole uncompressed image of up to 32 bits."""
         if self._segment_extractor is not None:
             return None
-        return _view_counts(self._structure, self._amp_hdu_pairs[index][1])
+        return view_counts(self._structure, self._amp_hdu_pairs[index][1])
 
     def decode(self, index: int, out: NDArray[np.int32]) -> NDArray[Any] | None:
         """Decode a segment into ``out``; return its pixels instead if they are not all 32-bit integers.

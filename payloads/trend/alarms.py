@@ -14,7 +14,7 @@ MATCH_TOLERANCE_DAYS = 4.0
 """Changes of one amplifier, detector or camera within this many days count as the same change."""
 
 GRADUAL_KINDS = frozenset({Kind.DRIFT, Kind.GROWTH})
-LEVEL_CHANGE_KINDS = GRADUAL_KINDS | {Kind.STEP, Kind.DEAD}
+LEVEL_CHANGE_KINDS = GRADUAL_KINDS | {Kind.STEP, Kind.CHANGE, Kind.DEAD}
 
 MAX_ONSET_SHIFT_DAYS = 60
 """Maximum shift of an onset date. A slow drift is first detected as a step near its midpoint; weeks later, its start is
@@ -125,6 +125,8 @@ def _update_alarm(stored: Alarm, detected: Alarm, window_first_day: int) -> Alar
     changes = {name: getattr(stored, name) for name in preserved_fields}
     if stored.acknowledged_at and detected.state is AlarmState.OPEN:
         changes["state"] = AlarmState.ACKNOWLEDGED
+    elif stored.state is AlarmState.RELATED and detected.state is AlarmState.OPEN:
+        changes |= {"state": stored.state, "related_to": stored.related_to}
     updated = detected.model_copy(update=changes)
     if stored.kind is Kind.OUTLIER and detected.kind is Kind.OUTLIER and stored.exposure is not None:
         earlier_alarm = stored if stored.onset_day <= detected.onset_day else detected

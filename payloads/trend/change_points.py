@@ -9,8 +9,11 @@ from numpy.typing import NDArray
 MIN_BASELINE_VALUES = 8
 """Minimum number of reference values needed to define the baseline and its scatter."""
 
-MIN_VALUES_FOR_DRIFT_SEARCH = 30
-"""Minimum number of values needed to distinguish a drift from the slow wander that every series has."""
+MIN_VALUES_FOR_FAINT_DRIFT, MIN_VALUES_IN_FAINT_DRIFT = 30, 8
+"""Numbers of values in a series, and in a drift, that are needed to tell a faint drift from the usual slow wander."""
+
+SHORT_DRIFT_WEIGHT = 0.7
+"""Weight of the evidence for a shorter drift. A step explains about that fraction of it, so both are equally sensitive."""
 
 MIN_VALUES_EACH_SIDE = 3
 """Minimum number of values on either side of a step. One or two deviant values may just be bad exposures."""
@@ -25,11 +28,11 @@ EDGE_OUTLIER_SIGMA = 6.0
 neighbours.
 """
 
-MIN_VALUES_IN_DRIFT = 8
+MIN_VALUES_IN_DRIFT = 3
 """Minimum number of values in a drift."""
 
 MIN_DRIFT_CHI2_GAIN = 6.0
-"""Minimum improvement in chi squared for a drift to be preferred to a step."""
+"""Minimum improvement in chi squared for a drift to be preferred to a step, or a step to a drift."""
 
 MAX_CHANGES = 4
 """Maximum number of changes in one series and window. A series with more has no defined level."""
@@ -60,6 +63,10 @@ class Change:
     """Size divided by its error."""
     slope: float | None = None
     """Slope of a drift, per day."""
+    may_be_drift: bool = False
+    """Whether a drift fits about as well as this step."""
+    is_bend: bool = False
+    """Whether this drift only changes the rate of an earlier one."""
 
 
 def _make_design_columns(
@@ -87,8 +94,7 @@ def _sum_of_squares_reductions(
 def _list_allowed_onsets(n: int, shape: ChangeShape, step_onsets: list[int], *, is_large: bool) -> NDArray[np.int64]:
     """Return the indices at which a change may start."""
     if shape is ChangeShape.DRIFT:
-        last = n - MIN_VALUES_IN_DRIFT
-        return np.arange(0, last) if n >= MIN_VALUES_FOR_DRIFT_SEARCH else np.empty(0, np.int64)
+        return np.arange(0, n - MIN_VALUES_IN_DRIFT)
     min_after = MIN_VALUES_FOR_LARGE_STEP if is_large else MIN_VALUES_EACH_SIDE
     indices = np.arange(min_after, n - min_after + 1)
     allowed = [i for i in indices if all(abs(i - other) >= MIN_VALUES_EACH_SIDE for other in step_onsets)]
@@ -128,12 +134,20 @@ class _ChangeModel:
         best_index = int(np.argmax(gains))
         return float(gains[best_index]), int(indices[best_index])
 
+    def may_be_drift(self, position: int, noise: float) -> bool:
+        """Return whether a drift in the place of a step would fit about as well."""
+        step_gain = self.find_best_change(ChangeShape.STEP, position, is_large=True)[0]
+        return self.find_best_change(ChangeShape.DRIFT, position)[0] > step_gain - MIN_DRIFT_CHI2_GAIN * noise**2
+
     def refine(self) -> None:
         """Move each onset to its best position, with the others fixed."""
         if len(self.components) < 2:
             return
         for position, (shape, index) in enumerate(self.components):
-            is_large = not MIN_VALUES_EACH_SIDE <= index <= len(self.times) - MIN_VALUES_EACH_SIDE
+            is_large = (
+                shape is ChangeShape.STEP
+                and not MIN_VALUES_EACH_SIDE <= index <= len(self.times) - MIN_VALUES_EACH_SIDE
+            )
             gain, best_onset = self.find_best_change(shape, position, is_large=is_large)
             if best_onset >= 0 and gain > 0.0 and best_onset != index:
                 self.components[position] = (shape, best_onset)
@@ -170,7 +184,7 @@ def find_changes(
     """
     good = np.isfinite(values) & ~_flag_edge_outliers(values, noise) & ~_flag_edge_outliers(values[::-1], noise)[::-1]
     x, y = times[good], values[good]
-    if len(x) < MIN_BASELINE_VALUES + MIN_VALUES_FOR_LARGE_STEP or not noise > 0.0:
+    if len(times) < MIN_BASELINE_VALUES + MIN_VALUES_FOR_LARGE_STEP or len(x) < MIN_BASELINE_VALUES or not noise > 0.0:
         return []
     model = _ChangeModel(x, y, [])
     limit = (threshold * noise) ** 2
@@ -182,12 +196,23 @@ def find_changes(
         drift_gain, drift_index = model.find_best_change(ChangeShape.DRIFT)
         best = (step_gain, ChangeShape.STEP, step_index)
         if drift_gain > step_gain + MIN_DRIFT_CHI2_GAIN * noise**2:
-            best = (drift_gain, ChangeShape.DRIFT, drift_index)
+            is_long = len(x) >= MIN_VALUES_FOR_FAINT_DRIFT and len(x) - drift_index > MIN_VALUES_IN_FAINT_DRIFT
+            weight = 1.0 if is_long else SHORT_DRIFT_WEIGHT
+            best = (max(weight * drift_gain, step_gain), ChangeShape.DRIFT, drift_index)
         if best[0] < limit:
             break
         model.components.append((best[1], best[2]))
         model.refine()
-    return _fit_changes(model, noise, threshold, min_size)
+    return _join_drifts(_fit_changes(model, noise, threshold, min_size), min_size=threshold * noise)
+
+
+def _join_drifts(changes: list[Change], *, min_size: float) -> list[Change]:
+    """Mark the drifts that only bend an earlier one, unless they have undone it."""
+    drifts = [change for change in changes if change.slope is not None]
+    total = sum(drift.size for drift in drifts)
+    if len(drifts) < 2 or total * np.sign(drifts[0].size) < min_size:
+        return changes
+    return [replace(change, is_bend=change in drifts[1:]) for change in changes]
 
 
 def _flag_edge_outliers(values: NDArray[np.float64], noise: float) -> NDArray[np.bool_]:
@@ -201,9 +226,19 @@ def _flag_edge_outliers(values: NDArray[np.float64], noise: float) -> NDArray[np
         return is_outlier
     newest_indices = finite_indices[-MIN_VALUES_EACH_SIDE:]
     context_indices = finite_indices[-MIN_VALUES_EACH_SIDE - N_CONTEXT_VALUES : -MIN_VALUES_EACH_SIDE]
-    offsets = values[newest_indices] - np.median(values[context_indices])
-    if np.all(np.abs(offsets) > EDGE_OUTLIER_SIGMA * noise) and (np.all(offsets > 0.0) or np.all(offsets < 0.0)):
+    context, limit = values[context_indices], EDGE_OUTLIER_SIGMA * noise
+    offsets = values[newest_indices] - np.median(context)
+    if np.ptp(offsets) < limit or np.all(offsets > limit) or np.all(offsets < -limit):
         return is_outlier
+
+    # A drift continues the context's line, or begins with rises that agree with each other.
+    rises = np.diff(values[finite_indices[-MIN_VALUES_EACH_SIDE - 1 :]])
+    if np.ptp(rises) < limit:
+        return is_outlier
+    slope = np.median(np.diff(context) / np.diff(context_indices))
+    from_line = values[newest_indices] - slope * newest_indices - np.median(context - slope * context_indices)
+    offsets = np.where(np.abs(from_line) < np.abs(offsets), from_line, offsets)
+
     last_two_offsets = offsets[-MIN_VALUES_FOR_LARGE_STEP:]
     if np.all(np.abs(last_two_offsets) > LARGE_STEP_SIGMA * noise) and (
         np.all(last_two_offsets > 0.0) or np.all(last_two_offsets < 0.0)
@@ -239,6 +274,7 @@ def _fit_changes(model: _ChangeModel, noise: float, threshold: float, min_size: 
                     before=0.0,
                     significance=significance,
                     slope=value if shape is ChangeShape.DRIFT else None,
+                    may_be_drift=shape is ChangeShape.STEP and model.may_be_drift(position, noise),
                 )
             )
             if (significance < threshold or abs(changes[-1].size) < min_size) and significance < lowest_significance:
@@ -297,3 +333,14 @@ def refit_growth_onset(times: NDArray[np.float64], counts: NDArray[np.float64], 
     model = _ChangeModel(times[good], counts[good], [])
     gain, index = model.find_best_change(ChangeShape.DRIFT)
     return change if index < 0 or gain <= 0.0 else replace(change, onset=float(model.times[index]))
+
+
+def add_up_bends(changes: list[Change], last_day: float) -> list[Change]:
+    """Return the changes with one drift in the place of a drift and its bends."""
+    bends = sum(change.size for change in changes if change.is_bend)
+
+    def add_bends(drift: Change) -> Change:
+        return replace(drift, size=drift.size + bends, slope=(drift.size + bends) / (last_day - drift.onset))
+
+    kept = (change for change in changes if not change.is_bend)
+    return [add_bends(change) if bends and change.slope is not None else change for change in kept]

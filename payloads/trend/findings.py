@@ -19,6 +19,9 @@ class Kind(StrEnum):
 
     STEP = "step"
     DRIFT = "drift"
+    CHANGE = "change"
+    """A step or a drift; the values cannot tell yet."""
+
     GROWTH = "growth"
     """A count grows steadily."""
 
@@ -30,6 +33,11 @@ class Kind(StrEnum):
 
     MISSING = "missing"
     """The amp has no values any more, although the detector's other amps do."""
+
+    @property
+    def fitted(self) -> "Kind":
+        """The kind as which its size and date are measured."""
+        return Kind.STEP if self is Kind.CHANGE else self
 
 
 @dataclass(frozen=True)
@@ -91,7 +99,10 @@ def merge_shared_findings(findings: list[DetectedChange], decomposition: Decompo
                 unmerged_amps += cluster
 
     def add_camera_finding(cluster: list[DetectedChange], n_channels: int) -> None:
-        if not any(finding.kind == cluster[0].kind and _same_time(finding, cluster[0]) for finding in camera_findings):
+        if not any(
+            finding.kind.fitted == cluster[0].kind.fitted and _same_time(finding, cluster[0])
+            for finding in camera_findings
+        ):
             shared = merge_cluster(cluster, "camera", detector=None, n_channels=n_channels)
             camera_findings.append(
                 replace(shared, detectors=tuple(sorted({finding.detector or 0 for finding in cluster})))
@@ -133,7 +144,7 @@ def cluster_findings(findings: Iterable[DetectedChange]) -> list[list[DetectedCh
     ordered = sorted(
         findings,
         key=lambda finding: (
-            finding.kind,
+            finding.kind.fitted,
             finding.size > 0.0,
             -1 if finding.row is None else finding.row,
             finding.onset,
@@ -142,7 +153,9 @@ def cluster_findings(findings: Iterable[DetectedChange]) -> list[list[DetectedCh
     cluster_findings: list[list[DetectedChange]] = []
     for finding in ordered:
         last = cluster_findings[-1][-1] if cluster_findings else None
-        alike = last is not None and last.kind == finding.kind and (last.size > 0.0) == (finding.size > 0.0)
+        alike = (
+            last is not None and last.kind.fitted == finding.kind.fitted and (last.size > 0.0) == (finding.size > 0.0)
+        )
         if last is not None and alike and last.row == finding.row and finding.onset - last.onset <= SAME_TIME_DAYS:
             cluster_findings[-1].append(finding)
         else:

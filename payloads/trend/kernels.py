@@ -14,6 +14,8 @@ HAMPEL_HALF_WIDTH = 3
 """Half width [days] of the running window in which the Hampel filter compares a value with its neighbours."""
 
 HAMPEL_SIGMA = 4.0
+MAX_COUNTS_OF_NOISE = 3.0
+"""Deviation at which a series of mostly equal values is clipped for its scatter, in units of its smallest deviation."""
 WANDER_BLOCK_DAYS = 5
 """Number of days that are averaged to measure *wander*, the slow variation of a series beyond its white noise."""
 
@@ -90,7 +92,7 @@ def _group_medians(
 
 @kernel
 def _robust_scatter(buffer: NDArray[np.float64], n: int, scratch: NDArray[np.float64]) -> float:
-    """Return 1.4826 times the median absolute deviation of ``n`` values, or their standard deviation if that is 0."""
+    """Return 1.4826 times the median absolute deviation of ``n`` values, or a clipped standard deviation if that is 0."""
     for i in range(n):
         scratch[i] = buffer[i]
     centre = median(scratch[:n])
@@ -99,10 +101,14 @@ def _robust_scatter(buffer: NDArray[np.float64], n: int, scratch: NDArray[np.flo
     spread = MAD_TO_SIGMA * median(scratch[:n])
     if spread > 0.0:
         return float(spread)
-    # More than half are equal, e.g. integers that rarely change.
+    # More than half are equal, e.g. integers that rarely change. The smallest deviation is then about one count.
+    limit = np.inf
+    for i in range(n):
+        if buffer[i] != centre:
+            limit = min(limit, MAX_COUNTS_OF_NOISE * abs(buffer[i] - centre))
     total = 0.0
     for i in range(n):
-        total += (buffer[i] - centre) ** 2
+        total += min(abs(buffer[i] - centre), limit) ** 2
     return float(np.sqrt(total / n))
 
 

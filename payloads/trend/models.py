@@ -12,11 +12,14 @@ from pydantic import BaseModel, Field
 from payloads.trend.findings import Kind
 from rapid.definitions.exposure.ids import day_obs_to_date
 from rapid.definitions.exposure.times import date_to_day_obs
+from rapid.definitions.metrics import describe
 from rapid.documents import FrozenModel, NoExtraFieldsModel
 from rapid.errors import NotFoundError
 
 FIRST_DAY, LAST_DAY = 19900101, 99991231
 """The range of valid observing days."""
+
+SKY_IMAGE_TYPE = "science"
 
 
 def day_obs_of_ordinal(ordinal: float) -> int:
@@ -64,8 +67,28 @@ class SeriesKey(FrozenModel):
         'n_hot_px (dark 30 s)'
         """
         description = " ".join(part for part in (self.image_type, self.condition) if part)
-        kind = f", {self.pipeline}" if self.pipeline != self.image_type else ""
+        kind = f", {self.pipeline}" if self.pipeline not in {self.image_type, ""} else ""
         return f"{self.metric} ({description}{kind})"
+
+    @property
+    def images(self) -> str:
+        """The images in which it is measured, in words.
+
+        Examples
+        --------
+        >>> SeriesKey(camera="LSSTCam", metric="n_hot_px", image_type="dark", condition="30 s", pipeline="dark").images
+        'darks (30 s)'
+        """
+        plural = {"bias": "biases", SKY_IMAGE_TYPE: "exposures of the sky"}.get(self.image_type, f"{self.image_type}s")
+        is_master = self.pipeline == f"build_{self.image_type}"
+        is_usual = is_master or self.pipeline in {self.image_type, ""}
+        details = ", ".join(filter(None, (self.condition, "" if is_usual else self.pipeline)))
+        return f"{'master ' * is_master}{plural}" + (f" ({details})" if details else "")
+
+    @property
+    def description(self) -> str:
+        """The metric's title and its images, such as "Bias level in biases"."""
+        return f"{describe(self.metric).title} in {self.images}"
 
 
 class SeriesSummary(SeriesKey):
@@ -82,7 +105,7 @@ class SeriesHistory(BaseModel):
 
     key: SeriesKey
     unit: str
-    detector: int
+    detector: int | None = Field(description="None for a metric of whole exposures of the sky.")
     detector_name: str
     exposures: list[int]
     days: list[int] = Field(description="Observing day of each exposure.")
@@ -90,6 +113,7 @@ class SeriesHistory(BaseModel):
     amps: dict[str, list[float | None]] = Field(
         description='Values by amp; the key "" has those of the whole detector. None where not measured.'
     )
+    limit: float | None = Field(default=None, description="The present limit on a metric of the sky.")
 
 
 class AmpDrift(BaseModel):
@@ -129,6 +153,9 @@ class AlarmState(StrEnum):
 
     OPEN = "open"
     ACKNOWLEDGED = "acknowledged"
+    RELATED = "related"
+    """Another alarm stands for the same fault."""
+
     OVER = "over"
     """The alarm is resolved: the metric is back at its old level, or the value was corrected."""
 
@@ -172,6 +199,7 @@ class Alarm(NoExtraFieldsModel):
     raised_at: datetime
     updated_at: datetime
     over_reason: str = ""
+    related_to: int | None = Field(default=None, description="The alarm that stands for the same fault.")
     acknowledged_by: str | None = None
     acknowledged_at: datetime | None = None
     acknowledge_reason: str = ""
@@ -184,35 +212,37 @@ class Alarm(NoExtraFieldsModel):
         return {Scope.DETECTOR: self.detector_name, Scope.RAFT: self.raft, Scope.CAMERA: self.camera}[self.scope] or ""
 
     @property
+    def key(self) -> SeriesKey:
+        """Its series."""
+        return SeriesKey.model_validate(self.model_dump(include=set(SeriesKey.model_fields)))
+
+    @property
     def text(self) -> str:
         """The alarm as a sentence."""
-        title = SeriesKey.model_validate(self.model_dump(include=set(SeriesKey.model_fields))).title
-        location = self.target
-        if self.scope is Scope.CAMERA:
-            location = f"all of {self.camera}" if self.n_channels else self.camera
-        day = f"{day_obs_to_date(self.onset_day).isoformat()} ± {self.onset_error_days:.2g} d"
-        if self.kind is Kind.MISSING:
-            return f"{location}: {title} cannot be measured any more since {day}"
-        verb = {
-            Kind.STEP: "jumped by",
-            Kind.DRIFT: "has been drifting, so far by",
-            Kind.GROWTH: "has been growing, so far by",
-            Kind.DEAD: "fell to nothing, by",
-            Kind.OUTLIER: "is off by",
-        }[self.kind]
+        location = f"all of {self.camera}" if self.scope is Scope.CAMERA and self.n_channels else self.target
+        day = day_obs_to_date(self.onset_day).isoformat()
+        if self.onset_error_days >= 1.0:
+            day += f" ± {self.onset_error_days:.0f} d"
         size = self.size_text
-        preposition = "on" if self.kind is Kind.OUTLIER else "since"
-        exposure_text = f" in exposure {self.exposure}" if self.kind is Kind.OUTLIER and self.exposure else ""
-        return f"{location}: {title} {verb} {size} {preposition} {day}{exposure_text}"
+        event = {
+            Kind.STEP: f"jumped by {size} on {day}",
+            Kind.CHANGE: f"has changed by {size} since about {day}",
+            Kind.DRIFT: f"has been drifting since {day}, so far by {size}",
+            Kind.GROWTH: f"has been growing since {day}, so far by {size}",
+            Kind.DEAD: f"fell to nothing on {day}",
+            Kind.OUTLIER: f"was off by {size} on {day}" + (f", in exposure {self.exposure}" if self.exposure else ""),
+            Kind.MISSING: f"cannot be measured any more since {day}",
+        }[self.kind]
+        return f"{location}: {self.key.description} {event}"
 
     @property
     def size_text(self) -> str:
-        """The size with its error, as a fraction of the level or in the metric's unit."""
-        if self.size is not None:
-            error = f" ± {self.size_error:.2g}" if self.size_error is not None else ""
-            percent = f" ({100 * self.relative:+.3g} %)" if self.relative is not None else ""
-            return f"{self.size:+.4g}{error} {self.unit}".rstrip() + percent
-        return f"{100 * self.relative:+.3g} %" if self.relative is not None else "an unknown amount"
+        """The size in the metric's unit, and as a fraction of the level."""
+        percent = None if self.relative is None else f"{100 * self.relative:+.3g} %"
+        if self.size is None:
+            return percent or "an unknown amount"
+        size = f"{self.size:+.0f}" if abs(self.size) >= 100 else f"{self.size:+.3g}"
+        return f"{size} {describe(self.metric).symbol}".rstrip() + (f" ({percent})" if percent else "")
 
     def document(self) -> dict[str, Any]:
         """Return the alarm as a JSON document that includes its text and the name of its target."""

@@ -19,6 +19,7 @@ metrics:
   - {pattern: "n_cosmic_ray*", scale: count, alarms: false, reason: follows the search and the defects in use}
   - {pattern: "input_pattern_scatter", scale: difference, alarms: false, reason: a property of one series}
   - {pattern: "unmasked_outlier_fraction", scale: difference, alarms: false, reason: follows the noise of the masters}
+  - {pattern: "variance_*", scale: difference, alarms: false, reason: a rounded copy of noise and level}
   - {pattern: "min_e", scale: difference, alarms: false, reason: one pixel makes it}
   - {pattern: "max_e", scale: difference, alarms: false, reason: one pixel or one cosmic ray makes it}
   - {pattern: "standard_error_e", scale: ratio, alarms: false, reason: follows stdev_e}
@@ -43,4 +44,5 @@ metrics:
   - {pattern: "n_*", scale: count, min_change: 1.0, reason: one standard deviation of a count}
   - {pattern: "dark_current_*", scale: difference, min_change: 0.002, reason: the dark current of a good CCD}
   - {pattern: "mean_e", scale: difference, min_change: 0.1, reason: a tenth of an electron of bias or dark}
+  - {pattern: "overscan_level_adu", scale: difference, min_change: 0.5, reason: less may come from whole counts}
   - {pattern: "*", scale: difference, min_change: 0.0, reason: not known; half of a day's scatter at least}

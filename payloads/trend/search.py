@@ -1,6 +1,7 @@
 """Search one metric of a whole focal plane for changes: kind, origin (camera, detector or amp), date and size."""
 
 from dataclasses import dataclass, replace
+from functools import partial
 from typing import TYPE_CHECKING
 
 import numpy as np
@@ -13,6 +14,7 @@ from payloads.trend.change_points import (
     MIN_VALUES_FOR_LARGE_STEP,
     Change,
     ChangeShape,
+    add_up_bends,
     evaluate_changes,
     find_changes,
     refit_growth_onset,
@@ -52,6 +54,15 @@ DEFAULT_WANDER = 1.5
 SERIES_WANDER_WEIGHT = 0.8
 """Factor on a series' measured wander before it is compared with the median wander. Below 1, as the estimate is noisy."""
 
+MIN_SHARP_STEP, MIN_SHARP_DRIFT = 5.5, 15.0
+"""Sizes of a step and a drift in a short series, in units of the scatter about them, that no wander can explain."""
+
+MIN_POOLED_SERIES, OWN_SCATTER_WEIGHT = 8, 0.6
+"""Number of series whose median scatter is reliable, and the factor on a series' own, which may be high by chance."""
+
+ROUNDING_NOISE = 0.3
+"""Scatter of a value that is rounded to whole counts."""
+
 DEAD_THRESHOLD = float(np.log(0.1))
 """Threshold for a dead channel on the ``ratio`` scale: less than a tenth of the level remains."""
 
@@ -66,6 +77,8 @@ class SearchConfig:
     """Minimum change in the values transformed by `transform_to_scale`. For ``ratio`` it is a fraction of the level."""
     min_noise: float = 0.5
     """Minimum relevant change, in units of the day-to-day scatter."""
+    noise_floor: float = 0.0
+    """Minimum scatter of the transformed values, such as that of their rounding."""
 
 
 @dataclass(frozen=True)
@@ -117,6 +130,8 @@ def search_for_changes(
     """
     if not len(metric_values.days) or not metric_values.values.shape[1]:
         return []
+    if scale is Scale.COUNT or (scale is Scale.DIFFERENCE and _has_whole_counts(metric_values.values)):
+        config = replace(config, noise_floor=max(config.noise_floor, ROUNDING_NOISE))
     values, base = transform_to_scale(metric_values.values, scale)
     by_day, days = compute_daily_medians(values, metric_values.days)
     first_outlier_day = int(days[0]) if from_day is None else from_day
@@ -128,6 +143,12 @@ def search_for_changes(
     findings += _find_outlier_exposures(metric_values, values, base, scale, config, first_outlier_day)
     merged = merge_shared_findings(findings, decomposition)
     return sorted(merged, key=lambda finding: -finding.significance)
+
+
+def _has_whole_counts(values: NDArray[np.floating]) -> bool:
+    """Return whether nearly all values are whole counts, or the halves that a median gives."""
+    finite = values[np.isfinite(values) & (values != 0.0)]
+    return bool(finite.size) and bool(np.mean(2.0 * finite == np.round(2.0 * finite)) > 0.9)
 
 
 @dataclass
@@ -143,24 +164,46 @@ class _LevelSearch:
         noise, white_noise = self._estimate_noise(sigma, wander)
         times = self.days.astype(np.float64)
         step, slope = kernels.scan_columns(cleaned, times, MIN_VALUES_FOR_LARGE_STEP, MIN_VALUES_FOR_LARGE_STEP)
+        explained = np.maximum(step, slope)
+        fit_noise = self._measure_noise_about_fit(cleaned, explained)
         with np.errstate(invalid="ignore"):
-            candidate_columns = np.flatnonzero(np.maximum(step, slope) > self.config.sigma * noise)
+            is_candidate = explained > self.config.sigma * noise
+            may_be_sharp = explained > self.config.sigma * fit_noise
         findings: list[DetectedChange] = []
         changes_by_column: dict[int, list[Change]] = {}
-        for column in candidate_columns:
-            changes = find_changes(
-                times,
-                cleaned[:, column],
-                noise=float(noise[column]),
-                threshold=self.config.sigma,
-                min_size=max(self.config.min_change, self.config.min_noise * float(sigma[column])),
-            )
+        for column in np.flatnonzero(is_candidate | may_be_sharp):
+            find = partial(find_changes, times, cleaned[:, column], threshold=self.config.sigma)
+            min_size = max(self.config.min_change, self.config.min_noise * float(sigma[column]))
+            changes = find(noise=float(noise[column]), min_size=min_size)
+            if may_be_sharp[column] and len(changes) <= 1:
+                scatter = float(fit_noise[column])
+                sharp = find(noise=scatter, min_size=max(self.config.min_change, MIN_SHARP_STEP * scatter))
+                if len(sharp) == 1 and (sharp[0].slope is None or abs(sharp[0].size) > MIN_SHARP_DRIFT * scatter):
+                    changes = sharp
             if self.scale is Scale.COUNT and len(changes) == 1 and changes[0].slope is not None:
                 sqrt_counts = cleaned[:, column] + self.level.base[column]
                 changes = [refit_growth_onset(times, 0.25 * sqrt_counts**2, changes[0])]
             changes_by_column[int(column)] = changes
-            findings += [self._classify_change(int(column), change) for change in changes]
+            findings += [self._classify_change(int(column), change) for change in add_up_bends(changes, times[-1])]
         return findings + self._find_outlier_days(first_outlier_day, white_noise, changes_by_column)
+
+    def _measure_noise_about_fit(
+        self, cleaned: NDArray[np.float64], explained: NDArray[np.float64]
+    ) -> NDArray[np.float64]:
+        """Return the scatter of each short series about its best step or line; infinite for long ones, whose wander is known.
+
+        It is more precise than the robust scatter of a few differences, and whole counts do not bias it.
+        """
+        if len(cleaned) >= MIN_VALUES_FOR_SERIES_NOISE:
+            return np.full(len(explained), np.inf)
+        n = np.isfinite(cleaned).sum(axis=0)
+        means = np.nansum(cleaned, axis=0) / np.maximum(n, 1)
+        squares = np.maximum(np.nansum((cleaned - means) ** 2, axis=0) - explained**2, 0.0)
+        scatter = np.where(n >= MIN_BASELINE_VALUES, np.sqrt(squares / np.maximum(n - 2, 1)), np.inf)
+        measured = scatter[np.isfinite(scatter)]
+        scatter *= OWN_SCATTER_WEIGHT if len(measured) >= MIN_POOLED_SERIES else 1.0
+        scatter = np.maximum(scatter, max(median(measured) if len(measured) else 0.0, self.config.noise_floor))
+        return np.where(scatter > 1e-6 * explained, scatter, np.inf)  # Without any scatter, a step may be one count.
 
     def _estimate_noise(
         self, sigma: NDArray[np.float64], wander: NDArray[np.float64]
@@ -170,18 +213,20 @@ class _LevelSearch:
         pooled_sigma = median(valid_sigmas) if len(valid_sigmas) else 0.0
         n = len(self.level.values)
         floor_fraction = 1.0 if n < MIN_VALUES_FOR_SERIES_NOISE else MIN_FRACTION_OF_MEDIAN_NOISE
-        floor = max(floor_fraction * pooled_sigma, 0.3 if self.scale is Scale.COUNT else 0.0)
+        floor = max(floor_fraction * pooled_sigma, self.config.noise_floor)
+        if self.scale is Scale.RATIO:  # The equal values of a dead amplifier hide the noise that it had before.
+            sigma = np.where(self.level.values[-1] < DEAD_THRESHOLD, np.maximum(sigma, pooled_sigma), sigma)
         # Constant values have no noise; a rounding error must not count as a change.
         rounding_noise = 1e-9 * np.maximum(np.abs(self.level.base), 1.0) if self.scale is not Scale.RATIO else 1e-9
         sigma = np.where(np.isfinite(sigma), np.maximum(np.maximum(sigma, floor), rounding_noise), np.inf)
         valid_wanders = wander[np.isfinite(wander)]
-        pooled_wander = median(valid_wanders) if len(valid_wanders) >= 8 else 1.0
+        pooled_wander = median(valid_wanders) if len(valid_wanders) >= MIN_POOLED_SERIES else 1.0
         common_wander = max(pooled_wander, DEFAULT_WANDER) if n < MIN_VALUES_FOR_SERIES_NOISE else pooled_wander
         factor = np.fmax(np.fmax(1.0, common_wander), SERIES_WANDER_WEIGHT * wander)
         return sigma * factor, sigma
 
     def _classify_change(self, column: int, change: Change) -> DetectedChange:
-        kind = Kind.STEP if change.shape is ChangeShape.STEP else Kind.DRIFT
+        kind = Kind.DRIFT if change.shape is ChangeShape.DRIFT else Kind.CHANGE if change.may_be_drift else Kind.STEP
         if (
             self.scale is Scale.RATIO
             and change.shape is ChangeShape.STEP
@@ -190,7 +235,7 @@ class _LevelSearch:
             kind = Kind.DEAD
         elif self.scale is Scale.COUNT and kind is Kind.DRIFT and change.size > 0.0:
             kind = Kind.GROWTH
-        fit = {name: value for name, value in vars(change).items() if name != "shape"}
+        fit = {name: value for name, value in vars(change).items() if name not in {"shape", "may_be_drift", "is_bend"}}
         return self._make_finding(column, kind, **fit)
 
     def make_outlier(self, row: int, column: int, *, size: float, sigma: float, before: float = 0.0) -> DetectedChange:

@@ -47,6 +47,7 @@ class Advice(StrEnum):
     SWEEP_FOCUS = "Run a focus sweep."
     SWEEP_FOCUS_UNLESS_DELIBERATE = "Run a focus sweep, unless the defocus is deliberate.", "sweep_focus"
     SWEEP_FOCUS_AT_BREAK = "Run a focus sweep at the next break.", "sweep_focus"
+    MEASURE_TILT = "Run a focus sweep at the next break, which also measures the tilt.", "sweep_focus"
     TAKE_DONUT_PAIR = "Take a donut pair and let the active optics correct it."
     FIND_DIRECTION = "Take a donut pair to find the direction.", "take_donut_pair"
     MEASURE_OFFSET = "Take a donut pair to measure the offset.", "take_donut_pair"
@@ -93,7 +94,7 @@ class Advice(StrEnum):
     IF_WINDOW_SHADES = "If the next exposure is the same, have the window and the filter inspected."
 
 
-class Decision(NamedTuple):
+class Escalation(NamedTuple):
     """What a conditional action becomes if ``n_needed`` of the last ``n_earlier`` exposures called for it too."""
 
     advice: Advice
@@ -101,24 +102,24 @@ class Decision(NamedTuple):
     n_earlier: int = 1
 
 
-DECISIONS: dict[str, Decision] = {
-    Advice.IF_CAMERA_FAILS: Decision(Advice.CHECK_CAMERA, n_earlier=N_REMEMBERED),
-    Advice.IF_DOME_SHADES: Decision(Advice.CHECK_DOME),
-    Advice.IF_ELONGATED: Decision(Advice.CHECK_GUIDING, n_needed=2, n_earlier=3),
-    Advice.IF_FADED: Decision(Advice.FIND_CLOUD_OR_FROST),
-    Advice.IF_FROSTED: Decision(Advice.FIND_FROST),
-    Advice.IF_HEXAPOD_MOVES: Decision(Advice.CHECK_HEXAPODS, n_earlier=N_REMEMBERED),
-    Advice.IF_JUMPS: Decision(Advice.FIND_JUMP, n_earlier=N_REMEMBERED),
-    Advice.IF_LIT: Decision(Advice.FIND_LIGHT, n_needed=2, n_earlier=3),
-    Advice.IF_MOUNT_FAILS: Decision(Advice.CHECK_MOUNT, n_earlier=N_REMEMBERED),
-    Advice.IF_MOUNT_SLIPS: Decision(Advice.CHECK_MOUNT, n_earlier=N_REMEMBERED),
-    Advice.IF_NOISY: Decision(Advice.CHECK_TEMPERATURE, n_needed=2, n_earlier=3),
-    Advice.IF_PARTLY_WIDE: Decision(Advice.CHECK_ROTATOR_AND_FOCUS),
-    Advice.IF_SHAPELESS: Decision(Advice.CHECK_TRACKING_AND_FOCUS),
-    Advice.IF_STARLESS: Decision(Advice.FIND_CLOUD_OR_FROST),
-    Advice.IF_TAILED: Decision(Advice.CHECK_MOUNT),
-    Advice.IF_WIDE: Decision(Advice.SWEEP_FOCUS, n_needed=2, n_earlier=3),
-    Advice.IF_WINDOW_SHADES: Decision(Advice.INSPECT_WINDOW),
+DECISIONS: dict[str, Escalation] = {
+    Advice.IF_CAMERA_FAILS: Escalation(Advice.CHECK_CAMERA, n_earlier=N_REMEMBERED),
+    Advice.IF_DOME_SHADES: Escalation(Advice.CHECK_DOME),
+    Advice.IF_ELONGATED: Escalation(Advice.CHECK_GUIDING, n_needed=2, n_earlier=3),
+    Advice.IF_FADED: Escalation(Advice.FIND_CLOUD_OR_FROST),
+    Advice.IF_FROSTED: Escalation(Advice.FIND_FROST),
+    Advice.IF_HEXAPOD_MOVES: Escalation(Advice.CHECK_HEXAPODS, n_earlier=N_REMEMBERED),
+    Advice.IF_JUMPS: Escalation(Advice.FIND_JUMP, n_earlier=N_REMEMBERED),
+    Advice.IF_LIT: Escalation(Advice.FIND_LIGHT, n_needed=2, n_earlier=3),
+    Advice.IF_MOUNT_FAILS: Escalation(Advice.CHECK_MOUNT, n_earlier=N_REMEMBERED),
+    Advice.IF_MOUNT_SLIPS: Escalation(Advice.CHECK_MOUNT, n_earlier=N_REMEMBERED),
+    Advice.IF_NOISY: Escalation(Advice.CHECK_TEMPERATURE, n_needed=2, n_earlier=3),
+    Advice.IF_PARTLY_WIDE: Escalation(Advice.CHECK_ROTATOR_AND_FOCUS),
+    Advice.IF_SHAPELESS: Escalation(Advice.CHECK_TRACKING_AND_FOCUS),
+    Advice.IF_STARLESS: Escalation(Advice.FIND_CLOUD_OR_FROST),
+    Advice.IF_TAILED: Escalation(Advice.CHECK_MOUNT),
+    Advice.IF_WIDE: Escalation(Advice.SWEEP_FOCUS, n_needed=2, n_earlier=3),
+    Advice.IF_WINDOW_SHADES: Escalation(Advice.INSPECT_WINDOW),
 }
 """A fault that has to last may pause for one exposure, because one near the limit of detection comes and goes."""
 

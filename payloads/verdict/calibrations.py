@@ -54,7 +54,7 @@ def judge_verification(
         return Verdict(judgement=Judgement.USABLE, reason=change, advice=advice, causes=(cause,))
     if judgement is Judgement.GOOD:
         return Verdict(judgement=judgement)
-    # Summaries of earlier releases have none of these.
+    # A stored summary may have none of these.
     finding, action, test = (get_text(metrics, f"verify_{name}") for name in ("finding", "action", "cause"))
     if purpose.is_experiment:
         return judge_experiment(f"a {purpose.value.replace('_', ' ')}", finding)

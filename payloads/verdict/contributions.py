@@ -40,14 +40,14 @@ class FieldShapes:
 
 
 @dataclass(frozen=True)
-class GuideStar:
+class GuideStarBlur:
     """The contribution of a guide star's motion to the FWHM [arcsec]: a steady drift, and jitter about it."""
 
     drift_fwhm_arcsec: float
     shake_fwhm_arcsec: float
 
     @classmethod
-    def from_jitter(cls, *, motion_fwhm_arcsec: float, jitter_arcsec: float) -> "GuideStar":
+    def from_jitter(cls, *, motion_fwhm_arcsec: float, jitter_arcsec: float) -> "GuideStarBlur":
         """Split the total motion into drift and jitter, given the standard deviation about a straight line.
 
         The atmosphere alone moves a star slightly; that is part of the seeing.
@@ -77,7 +77,7 @@ class AuxiliaryMeasurements:
     focus_um: float | None = None
     focus_error_um: float | None = None
     mount_fwhm_arcsec: float | None = None
-    guide_star: GuideStar | None = None
+    guide_star: GuideStarBlur | None = None
 
 
 @dataclass(frozen=True)

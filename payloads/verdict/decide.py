@@ -125,6 +125,8 @@ def _describe_reason(
     recurrence = _find_unmeasured(verdict.not_measured, UnmeasuredCode.RECURRENCE)
     if recurrence and verdict.judgement is Judgement.USABLE:
         sentences.append(f"{capitalise(recurrence.why)}.")
+    if planes := _find_unmeasured(verdict.not_measured, UnmeasuredCode.PLANES):
+        sentences.append(f"{capitalise(planes.why)}.")
     return " ".join(sentences)
 
 

@@ -11,8 +11,16 @@ from payloads.verdict.features.extract import extract_features
 from payloads.verdict.features.inputs import DetectorLike, SummaryLike
 from payloads.verdict.features.models import Features
 from payloads.verdict.features.spectrum import extract_spectrum_features
+from payloads.verdict.grades import LimitedQuantity
 from payloads.verdict.header_claims import doubt_stale_card, judge_experiment, judge_test_without_stars
-from payloads.verdict.limits import check_limits, find_nearest_limits, list_guesses, list_unmeasured
+from payloads.verdict.limits import (
+    check_limits,
+    describe_sampled_planes,
+    find_nearest_limits,
+    list_guesses,
+    list_unmeasured,
+    read_limitable_values,
+)
 from payloads.verdict.precedence import diagnose
 from payloads.verdict.requirements import Requirements, load_requirements
 from payloads.verdict.sentences import describe_cause, describe_site_cause
@@ -31,6 +39,13 @@ NO_PIXEL_SCALE = NotMeasured(
 )
 
 
+class Assessment(NamedTuple):
+    """A verdict, and the values of the quantities that an observer can limit, whether they have a limit or not."""
+
+    verdict: Verdict
+    values: Mapping[LimitedQuantity, float]
+
+
 class Judge(NamedTuple):
     """How one kind of exposure gets its verdict: from features, which `judge_features` compares, or else directly."""
 
@@ -43,8 +58,7 @@ def _is_verified(summary: SummaryLike) -> bool:
 
 
 def _judge_calibration(summary: SummaryLike) -> Verdict:
-    is_master = getattr(summary, "is_of_master", False)
-    purpose = Purpose.CALIBRATION if is_master else find_purpose(summary.image_type, summary.info)
+    purpose = Purpose.CALIBRATION if summary.is_build else find_purpose(summary.image_type, summary.info)
     if _is_verified(summary):
         return judge_verification(summary.metrics, image_type=summary.image_type, purpose=purpose)
     return judge_experiment("a test") if purpose.is_experiment else judge_unverified()
@@ -75,23 +89,37 @@ def judge_features(
     The exposure's ``metrics`` are needed only for the requirements that name one. Pending CCDs make it provisional
     in any case.
     """
+    return assess_features(features, history, requirements, metrics, is_provisional=is_provisional).verdict
+
+
+def assess_features(
+    features: Features,
+    history: ExposureHistory,
+    requirements: Requirements | None = None,
+    metrics: Mapping[str, Any] | None = None,
+    *,
+    is_provisional: bool = False,
+) -> Assessment:
+    """Return the verdict of `judge_features` with the values that limits are compared with."""
     if ungraded := judge_test_without_stars(features, history):
-        return ungraded
+        return Assessment(ungraded, {})
     signals = Signals(features, history, requirements or load_requirements(), metrics)
     checks, unmeasured = check_limits(signals), list_unmeasured(signals)
     diagnoses = diagnose(signals, checks, is_provisional=is_provisional or features.electronics.n_pending > 0)
+    values = read_limitable_values(signals)
     if any(diagnosis.voids_measurements for diagnosis in diagnoses):
+        values = {}
         checks, unmeasured = [], [entry for entry in unmeasured if entry.code == UnmeasuredCode.PENDING_DETECTORS]
     unmeasured += [] if features.setup.has_pixel_scale else [NO_PIXEL_SCALE]
-    unmeasured += list_guesses(features)
+    unmeasured += list_guesses(features) + describe_sampled_planes(features)
     causes = [describe_cause(diagnosis, features) for diagnosis in diagnoses]
     on_metrics = find_nearest_limits(signals)
     missed_metrics = (check for check in checks if check.is_on_metric and check.judgement.is_miss)
     causes += [describe_site_cause(check, on_metrics[check.requirement]) for check in missed_metrics]
     declared = [*on_metrics, *(name for name, entry in signals.requirements.items() if entry.is_declared)]
-    fwhm = as_finite_float(signals.blur.fwhm)
+    fwhm = as_finite_float(signals.blur.fwhm * features.setup.size_factor)
     verdict = decide_verdict(checks, causes, fwhm_arcsec=fwhm, not_measured=unmeasured, declared=declared)
-    return doubt_stale_card(verdict, features).withhold_early_advice()
+    return Assessment(doubt_stale_card(verdict, features).withhold_early_advice(), values)
 
 
 def choose_judge(summary: SummaryLike, camera: Camera) -> Judge:

@@ -105,6 +105,18 @@ def check_limits(signals: Signals) -> list[Check]:
     return [check for check in (*checks, *on_metrics) if check is not None]
 
 
+def read_limitable_values(signals: Signals) -> dict[LimitedQuantity, float]:
+    """Return the values that a limit would be compared with, for the measured quantities that an observer can limit."""
+    ellipticity = signals.features.psf and signals.features.psf.ellipticity
+    values = {
+        LimitedQuantity.IMAGE_QUALITY: signals.blur.fwhm * signals.setup.zenith_factor,
+        LimitedQuantity.ELLIPTICITY: ellipticity.value if ellipticity else None,
+        LimitedQuantity.TRANSPARENCY: signals.light.transparency,
+        LimitedQuantity.SKY: signals.sky.ratio,
+    }
+    return {name: number for name, value in values.items() if (number := as_finite_float(value)) is not None}
+
+
 def find_nearest_limits(signals: Signals) -> dict[str, Requirement]:
     """Return the requirement on each metric. Of a maximum and a minimum, it is the one that is nearer to the value."""
 
@@ -207,7 +219,7 @@ def _check_effective_time(signals: Signals) -> Check | None:
     value = signals.effective_time if signals.features.background or signals.features.psf else None
     check = _check_set_limit(signals, LimitedQuantity.EFFECTIVE_TIME, value)
     if check is None or not check.judgement.is_miss:
-        return check
+        return None if signals.counts.is_starless else check  # Without stars, nothing shows that no light was lost.
     return check.model_copy(update={"factors": {name.value: round(part, 3) for name, part in signals.factors.items()}})
 
 
@@ -253,6 +265,15 @@ def list_guesses(features: Features) -> list[NotMeasured]:
     if features.background and not features.background.is_level_known:
         guesses["Level of the sky"] = "the sky was subtracted or is far below the noise, so it is taken from the noise"
     return [NotMeasured(code=UnmeasuredCode.PIXEL_VALUES, what=what, why=why) for what, why in guesses.items()]
+
+
+def describe_sampled_planes(features: Features) -> list[NotMeasured]:
+    """Return the note on a cube that says how many of its planes were measured; nothing for another raw."""
+    n_planes, n_measured = features.setup.n_planes, features.setup.n_measured_planes
+    if not (n_planes and n_measured):
+        return []
+    why = f"{n_measured:.0f} of its {n_planes:.0f} planes were measured, and the most typical one is graded"
+    return [NotMeasured(code=UnmeasuredCode.PLANES, what="Grades of the other planes", why=why)]
 
 
 def _explain_missing_metric(signals: Signals, metric: str) -> str:

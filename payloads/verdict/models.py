@@ -2,12 +2,11 @@
 
 from typing import Any
 
-from pydantic import Field, ValidationInfo, model_validator
+from pydantic import Field
 
 from payloads.verdict.actions import FOCUS_UNITS, Action, Advice
-from payloads.verdict.causes import CauseKind, Message, Role
+from payloads.verdict.causes import CauseKind, CauseMessage, Role
 from payloads.verdict.grades import Judgement
-from rapid.base.text.stored_records import replace_unknown_value
 from rapid.documents import FrozenModel
 
 __all__ = ["Cause", "CauseKind", "Evidence"]
@@ -15,8 +14,7 @@ __all__ = ["Cause", "CauseKind", "Evidence"]
 OPEN_SIDE_LABEL = "Side of the best focus"
 """The evidence that says whether a sweep must be extended to higher or to lower positions."""
 
-_UNLISTED_MESSAGE = Message("")
-_KINDS = frozenset(CauseKind)
+_UNLISTED_MESSAGE = CauseMessage("")
 
 
 class Evidence(FrozenModel):
@@ -62,13 +60,6 @@ class Cause(FrozenModel):
         description="The best grade that an exposure with this cause can get; None if the requirements decide.",
     )
 
-    @model_validator(mode="before")
-    @classmethod
-    def _read_unknown_kind(cls, document: Any, info: ValidationInfo) -> Any:
-        if isinstance(document, dict) and isinstance(kind := document.get("kind"), str) and kind not in _KINDS:
-            return replace_unknown_value(document, "kind", CauseKind.OTHER, info)
-        return document
-
     def to_stored(self) -> dict[str, Any]:
         """Return the cause as JSON for stores and messages."""
         return self.model_dump(mode="json")
@@ -80,7 +71,7 @@ class Cause(FrozenModel):
         return requirement in self.kind.spec.explains or requirement in self.message.explains
 
     @property
-    def message(self) -> Message:
+    def message(self) -> CauseMessage:
         """Its row in the table of causes; an empty one if the table has none."""
         return self.kind.spec.messages.get(self.variant, _UNLISTED_MESSAGE)
 
@@ -92,10 +83,7 @@ class Cause(FrozenModel):
 
     @property
     def action(self) -> Action | None:
-        """The advice with its code and values; None without any.
-
-        It is derived from the stored fields, because earlier releases refuse a cause with a further one.
-        """
+        """The advice with its code and values; None without any. It is derived from the stored fields."""
         if not self.advice:
             return None
 
@@ -130,8 +118,3 @@ class Cause(FrozenModel):
     def is_actionable(self) -> bool:
         """Whether the observer can correct it, so that the next exposure is better."""
         return self.kind.spec.is_actionable
-
-    @property
-    def is_mendable(self) -> bool:
-        """An alias of `is_actionable`."""
-        return self.is_actionable

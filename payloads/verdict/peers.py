@@ -69,7 +69,7 @@ def _get_converter(night: NightBaselines) -> Callable[[Units], NightBaselines]:
     return lru_cache(maxsize=2)(night.in_units)
 
 
-class Night:
+class NightTable:
     """The table of an exposure and of its history, in the exposure's units.
 
     Attributes
@@ -78,11 +78,13 @@ class Night:
         The exposure's own row, and its measurements as far as they rest on enough light.
     accepted
         The rows that an observer has graded Good against their verdict.
+    is_intact
+        The rows whose photometry no damage has biased. Trails are none if ``is_motion_declared``.
     earlier_nights, later_nights
         The baselines of the other nights in all filters, oldest first.
     """
 
-    def __init__(self, features: Features, history: ExposureHistory) -> None:
+    def __init__(self, features: Features, history: ExposureHistory, *, is_motion_declared: bool = False) -> None:
         records = (*history.accepted, *history.same_field, *history.tonight, features)
         by_position = {record.position: record for record in records}
         self.table = ExposureTable(by_position.values(), features.setup.units)
@@ -94,6 +96,7 @@ class Night:
         self._positions = sorted(by_position)
         self.index, self.accepted = self._positions.index(features.position), self._find_rows(history.accepted)
         self.features, self.has_lost_light = self.table.records[self.index], bool(self.table.has_lost_light[self.index])
+        self.is_intact = (self.table.is_damaged_apart_from_motion if is_motion_declared else self.table.is_damaged) == 0
         self.peers = self._find_peers(history)
 
     def own(self, column: Array) -> float:
@@ -108,13 +111,14 @@ class Night:
         table, setup, order = self.table, self.features.setup, np.arange(len(self._positions))
         earlier, tonight = order < self.index, self._find_rows(history.tonight)
         same_setup = (table.configuration == self.own(table.configuration)) & table.is_valid
-        same_setup &= tonight | self._find_rows(history.same_field)
+        same_system = table.share_reference(self.index)
+        has_other_filter = (table.system == self.own(table.system)) & ~same_system
+        same_setup &= tonight | (self._find_rows(history.same_field) & ~has_other_filter)
         same_field = table.where(lambda other: setup.has_same_pointing(other.setup))
         times_s, time_s = np.nan_to_num(table.exposure_time_s), max(setup.exposure_time_s or 0.0, 0.0)
         longer_s, shorter_s = np.maximum(times_s, time_s), np.minimum(times_s, time_s)
         equal_length = longer_s <= EQUAL_TIME_RATIO * shorter_s
         same_calibs = table.corrections == self.own(table.corrections)
-        same_system = table.system == self.own(table.system)
         undimmed = ~(same_system & (table.dimming_mag > self.own(table.dimming_mag) + CLEARLY_FAINTER_MAG))
         repeats = tonight & same_setup & same_field & equal_length & same_calibs & undimmed
         return Peers(

@@ -4,6 +4,7 @@ The comments at the top of ``data/requirements.yaml`` explain how entries are ch
 its processing request take precedence over all entries.
 """
 
+import difflib
 import re
 from collections.abc import Iterable, Mapping, Sequence
 from fnmatch import fnmatchcase
@@ -11,17 +12,17 @@ from operator import not_
 from pathlib import Path
 from typing import Annotated, Any, Self
 
-from pydantic import AliasChoices, Field, PrivateAttr, ValidationError, ValidationInfo, field_validator, model_validator
+from pydantic import Field, PrivateAttr, ValidationError, ValidationInfo, field_validator, model_validator
 
 from payloads.verdict.grades import LimitedQuantity
 from rapid.base.runtime.live_files import LiveFiles
 from rapid.base.text.known_names import find_misspelled, suggest_names
 from rapid.base.text.site_files import read_yaml
 from rapid.base.text.validation_errors import describe_file_error
-from rapid.definitions.exposure.models import ImageType
+from rapid.definitions.exposure.models import ExposureInfo, ImageType
 from rapid.definitions.exposure.site_fields import ONE_OR_MANY, BandName, CameraName, ImageTypeName
 from rapid.definitions.fwhm_limit import read_fwhm_limit
-from rapid.definitions.metrics import check_metric
+from rapid.definitions.metrics import PATH_VARIABLE, check_metric, is_described, is_text_metric, metric_catalogue
 from rapid.documents import FiniteFrozenModel
 from rapid.errors import ConfigurationError
 
@@ -31,11 +32,32 @@ PACKAGED_FILE = Path(__file__).parent / "data" / "requirements.yaml"
 MAX_FILE_BYTES = 1024 * 1024
 DEFAULT_REASON = "The site has set this limit."
 FILE_CONTEXT = "file"
-"""The pydantic validation context that marks input from a file."""
+"""The pydantic validation context that marks input from a file, or from a new request."""
+ACCEPTED_CONTEXT = "accepted"
+"""The context of the limits of a stored request, whose metrics need not be described any more."""
 QUANTITY_NAMES = ("fwhm", *LimitedQuantity)
+HEADER_NUMBERS = tuple(
+    name
+    for name, field in ExposureInfo.model_fields.items()
+    if field.annotation in (int, float, bool, int | None, float | None, bool | None)
+)
+"""The values from an exposure's header that can be limited like metrics."""
 METRIC_NAME = re.compile(r"[\w.+-]{1,100}")
 CALIBRATION_TYPES = frozenset({ImageType.BIAS, ImageType.DARK, ImageType.FLAT})
 ONE_LINE = r"^[^\x00-\x1f\x7f-\x9f]*$"
+
+
+def _check_is_measured(name: str) -> None:
+    """Raise `ValueError` for a name that no numerical metric has, because its limit would never be checked."""
+    if not is_described(name) and name not in HEADER_NUMBERS:
+        known_names = [known for known in (*QUANTITY_NAMES, *HEADER_NUMBERS, *metric_catalogue()) if "*" not in known]
+        nearest = difflib.get_close_matches(name.lower(), known_names, n=3, cutoff=0.0)
+        raise ValueError(
+            f"no quantity or metric {name}; the nearest are {', '.join(nearest)}. The graded quantities are "
+            f"{', '.join(QUANTITY_NAMES)}. If your own payload measures it, describe it in a file of {PATH_VARIABLE}"
+        )
+    if is_text_metric(name):
+        raise ValueError(f"{name} is a text, so it can have no limit")
 
 
 class Requirement(FiniteFrozenModel):
@@ -57,7 +79,6 @@ class Requirement(FiniteFrozenModel):
     min_px: float | None = Field(
         default=None,
         gt=0,
-        validation_alias=AliasChoices("min_px", "least_px"),
         description="For the FWHM: the minimum limit in pixels.",
     )
     moon_margin: float | None = Field(
@@ -78,14 +99,17 @@ class Requirement(FiniteFrozenModel):
 
     @field_validator("require", mode="plain", json_schema_input_type=str)
     @classmethod
-    def _validate_name(cls, name: object) -> LimitedQuantity | str:
+    def _validate_name(cls, name: object, info: ValidationInfo) -> LimitedQuantity | str:
         if not isinstance(name, str) or not METRIC_NAME.fullmatch(name):
             raise ValueError(f"must be the name of a quantity or a metric{suggest_names(str(name), QUANTITY_NAMES)}")
         if name in set(LimitedQuantity):
             return LimitedQuantity(name)
         if quantity := find_misspelled(name, QUANTITY_NAMES, min_letters=1):
             raise ValueError(f"no quantity {name}; did you mean {quantity}?")
-        return check_metric(name)
+        check_metric(name)
+        if info.context == FILE_CONTEXT:
+            _check_is_measured(name)
+        return name
 
     @field_validator("limit", "bad_limit")
     @classmethod
@@ -148,7 +172,7 @@ class Requirement(FiniteFrozenModel):
     @classmethod
     def _validate_limit(cls, limit: float | None, info: ValidationInfo) -> float | None:
         # Only files are checked. A stored verdict may have a limit that is no longer allowed, and must remain readable.
-        name = info.data.get("require") if info.context == FILE_CONTEXT else None
+        name = info.data.get("require") if info.context in {FILE_CONTEXT, ACCEPTED_CONTEXT} else None
         return name.check_limit(limit) if limit is not None and isinstance(name, LimitedQuantity) else limit
 
     def applies_to(self, purpose: "RequirementContext") -> bool:
@@ -327,15 +351,18 @@ def _complete_entry(entry: Any, source: str) -> Any:
     return {"reason": DEFAULT_REASON, "source": source} | entry | ({"require": "image_quality"} if is_fwhm else {})
 
 
-def read_request_entries(entries: Iterable[Any]) -> tuple[Requirement, ...]:
-    """Return the limits of a request, which have the form of those in a file. Raises pydantic's `ValidationError`."""
+def read_request_entries(entries: Iterable[Any], *, is_new: bool = False) -> tuple[Requirement, ...]:
+    """Return the limits of a request, which have the form of those in a file. Raises pydantic's `ValidationError`.
+
+    Only the limits of a new request must be on described metrics.
+    """
     document = {"requirements": [_complete_entry(entry, "the request") for entry in entries]}
-    return Requirements.model_validate(document, context=FILE_CONTEXT).requirements
+    return Requirements.model_validate(document, context=FILE_CONTEXT if is_new else ACCEPTED_CONTEXT).requirements
 
 
 def read_requirements(path: Path) -> Requirements:
     """Return the entries of a file. Raises `ConfigurationError`, naming file and entry, for a mistake."""
-    document = read_yaml(path, model=Requirements, field="requirements", max_bytes=MAX_FILE_BYTES)
+    document = read_yaml(path, model=Requirements, kind="requirements", field="requirements", max_bytes=MAX_FILE_BYTES)
     if isinstance(document, dict) and isinstance(entries := document.get("requirements"), list):
         document["requirements"] = [_complete_entry(entry, path.name) for entry in entries]
     try:

@@ -4,7 +4,7 @@ from collections.abc import Callable
 from string import Formatter
 from typing import Any
 
-from payloads.verdict.features.models import Features
+from payloads.verdict.features.models import ExposureSetup, Features
 from payloads.verdict.formatting import format_mag, format_names, format_percent, format_ratio, format_size
 from payloads.verdict.grades import LimitedQuantity
 from payloads.verdict.models import Cause, CauseKind, Evidence
@@ -24,31 +24,43 @@ FORMATS: dict[str, Callable[[Any], str]] = {
 
 
 class _MessageFormatter(Formatter):
-    def __init__(self, size_unit: str) -> None:
-        self._size_unit = size_unit
+    def __init__(self, setup: ExposureSetup) -> None:
+        self._setup = setup
 
     def format_field(self, value: Any, format_spec: str) -> str:
         if format_spec == "size":
-            return format_size(value, self._size_unit)
+            return format_size(value * self._setup.size_factor, self._setup.size_unit)
         if format_spec in FORMATS:
             return FORMATS[format_spec](value)
         return format(value, format_spec).replace("-", "−") if isinstance(value, float) else format(value, format_spec)
 
 
+def _convert_size(evidence: Evidence, setup: ExposureSetup) -> Evidence:
+    changes: dict[str, Any] = {"unit": setup.size_unit}
+    if setup.size_factor != 1.0 and isinstance(evidence.value, int | float):
+        changes["value"] = round(setup.size_factor * evidence.value, 2)
+        changes["error"] = evidence.error and round(setup.size_factor * evidence.error, 3)
+    return evidence.model_copy(update=changes)
+
+
 def describe_cause(diagnosis: Diagnosis, features: Features) -> Cause:
-    """Return a diagnosis with its sentences. Sizes are in pixels for a camera whose pixel scale is unknown."""
+    """Return a diagnosis with its sentences. Without a pixel scale, sizes are in the exposure's own pixels."""
     finding, size_unit = diagnosis.finding, features.setup.size_unit
     loss = (diagnosis.cost and round(diagnosis.cost, 3)) or None
-    evidence = [item.model_copy(update={"unit": size_unit}) if item.unit == "″" else item for item in finding.evidence]
+    evidence = [_convert_size(item, features.setup) if item.unit == "″" else item for item in finding.evidence]
+    factor = features.setup.size_factor if finding.unit == "″" else 1.0
     if loss is not None and round(100 * loss):
         error = round(100 * finding.loss_error, 1) or None
         evidence.append(Evidence(what="Effective exposure time lost", value=round(100 * loss), error=error, unit="%"))
-    formatter, values = _MessageFormatter(size_unit), {"place": finding.place and f" {finding.place}", **finding.values}
+    formatter, values = (
+        _MessageFormatter(features.setup),
+        {"place": finding.place and f" {finding.place}", **finding.values},
+    )
     return Cause(
         kind=diagnosis.kind,
         variant=finding.variant,
-        size=finding.size and round(finding.size.value, 3),
-        error=finding.size and round(finding.size.error, 3),
+        size=finding.size and round(factor * finding.size.value, 3),
+        error=finding.size and round(factor * finding.size.error, 3),
         unit=size_unit if finding.unit == "″" else finding.unit,
         text=formatter.format(diagnosis.message.text, **values),
         advice=formatter.format(diagnosis.message.action, **values),

@@ -24,10 +24,19 @@ from payloads.verdict.estimators import (
     find_median,
     find_quantile,
 )
-from payloads.verdict.features.models import CATALOGUE_SYSTEM, Estimate, Features, RegionKind, Units
+from payloads.verdict.features.models import (
+    CATALOGUE_SYSTEM,
+    MIN_OTHER_FILTER_MAG,
+    Estimate,
+    Features,
+    RegionKind,
+    Units,
+)
 from payloads.verdict.features.units import convert_features
+from payloads.verdict.features.wrong_clock import distrust_wrong_clocks
 from payloads.verdict.identity_cache import cache_by_identity
 from payloads.verdict.star_shapes import has_rings, has_trails, is_out_of_focus, read_round_kurtosis, read_star_size
+from payloads.verdict.unnamed_filters import FluxSeries, find_filter_steps
 
 Mask = NDArray[np.bool_]
 Reader = Callable[[Features], Estimate | float | None]
@@ -39,8 +48,6 @@ LOST_LIGHT_MAG = 2.5
 LOST_STAR_FRACTION, FEW_SOURCES, MIN_USUAL_STARS = 0.4, 12, 4
 """Fraction of a field's usual stars below which they count as lost; the number of sources that dust and hot pixels can
 give; and the number of stars that a field must usually have."""
-MIN_MISLABELLED_MAG = 0.3
-"""Step in flux from which a first exposure can have had another filter or exposure time. A smaller one misses no limit."""
 MIN_SHARPNESS_RATIO = 0.65
 """FWHM, relative to that of the sharpest confirmed stars, that a change of the seeing does not reach."""
 
@@ -116,10 +123,14 @@ def _make_loss_column(kind: RegionKind) -> Column:
     return Column(lambda record: record.regions[kind].loss if kind in record.regions else 0.0 if record.psf else None)
 
 
-def _is_damaged(record: Features) -> bool:
+def _is_damaged_apart_from_motion(record: Features) -> bool:
     regions = (record.regions.get(kind) for kind in (RegionKind.SATURATED, RegionKind.EMPTY))
     has_lost_pixels = sum(region.loss.value for region in regions if region) > MAX_DAMAGED_FRACTION
-    return has_lost_pixels or record.star_loss > MAX_INTACT_STAR_LOSS
+    return has_lost_pixels or record.uneven_star_loss > MAX_INTACT_STAR_LOSS
+
+
+def _is_damaged(record: Features) -> bool:
+    return _is_damaged_apart_from_motion(record) or record.star_loss > MAX_INTACT_STAR_LOSS
 
 
 @cache_by_identity
@@ -142,6 +153,8 @@ class ExposureTable:
     ----------
     has_lost_light
         The rows that have lost nearly all their light.
+    filter_step_mag
+        The light that a filter takes which no header names; see `payloads.verdict.unnamed_filters`.
     is_too_sharp
         The rows whose "stars" are probably cosmic rays, although their own pixels do not show that.
     is_valid
@@ -152,6 +165,8 @@ class ExposureTable:
     configuration = Column(lambda record: _number(record.setup.configuration))
     corrections = Column(lambda record: _number(record.setup.corrections))
     corrections_except_flat = Column(lambda record: _number(frozenset(record.setup.corrections or ()) - {"flat"}))
+    day_obs = Column("day_obs")
+    has_filter_name = Column(lambda record: bool(record.setup.physical_filter))
     begin_s = Column(lambda record: record.setup.begin.timestamp() if record.setup.begin else None)
     exposure_time_s = Column("setup.exposure_time_s", is_positive=True)
     airmass = Column("setup.airmass", is_positive=True)
@@ -161,6 +176,7 @@ class ExposureTable:
     is_routine = Column("setup.is_routine")
     has_wrong_filter = Column("has_wrong_filter")
     is_damaged = Column(_is_damaged)
+    is_damaged_apart_from_motion = Column(_is_damaged_apart_from_motion)
 
     fwhm = Column("psf.fwhm_arcsec", is_positive=True)
     fwhm_px = Column("psf.fwhm_px")
@@ -172,6 +188,7 @@ class ExposureTable:
     motion_fraction = Column(_read_blur_fraction("motion"))
     tilt_fraction = Column(_read_blur_fraction("tilt"))
     aberrations_fraction = Column(_read_blur_fraction("aberrations"))
+    uneven_loss = Column("psf.budget.uneven_loss")
     star_size = Column(read_star_size)
     is_out_of_focus = Column(is_out_of_focus)
     has_rings, has_trails = Column(has_rings), Column(has_trails)
@@ -214,8 +231,9 @@ class ExposureTable:
         ordered = sorted(records, key=attrgetter("position"))
         if units and set(map(_read_units, ordered)) != {units}:
             ordered = [convert_features(record, units) for record in ordered]
-        self._read(ordered)
+        self._read(distrust_wrong_clocks(ordered))
         self._is_mislabelled = self._find_mislabelled()
+        self.filter_step_mag = self._find_filter_steps()
 
         is_starless = (self.n_stars + self.n_star_like + self.has_rings + self.has_trails) == 0
         is_lost = (
@@ -247,10 +265,10 @@ class ExposureTable:
         Cloud neither comes in one step nor stays constant, and it does not dim the sky exactly as much as the stars.
         """
         is_mislabelled = np.zeros(len(self.records), dtype=np.bool_)
-        for system in set(self.system[self.dimming_mag > MIN_MISLABELLED_MAG].tolist()) - {CATALOGUE_SYSTEM}:
+        for system in set(self.system[self.dimming_mag > MIN_OTHER_FILTER_MAG].tolist()) - {CATALOGUE_SYSTEM}:
             rows = np.flatnonzero(self.system == system)
             first, following = rows[0], rows[1 : N_LASTING_EXPOSURES + 1]
-            if self.is_tied[first] or not self.dimming_mag[rows[1:]].min() > MIN_MISLABELLED_MAG:
+            if self.is_tied[first] or not self.dimming_mag[rows[1:]].min() > MIN_OTHER_FILTER_MAG:
                 continue
 
             following = following[[self.records[row].day_obs == self.records[first].day_obs for row in following]]
@@ -263,39 +281,66 @@ class ExposureTable:
             is_mislabelled[first] = is_steady or is_scaled
         return is_mislabelled
 
+    def _find_filter_steps(self) -> Array:
+        steps_mag = np.zeros(len(self.records))
+        is_unnamed = (self.has_filter_name == 0) & np.isfinite(self.dimming_mag) & ~self._is_mislabelled
+        if len(set(self.day_obs[is_unnamed].tolist())) < 2:
+            return steps_mag
+
+        sky_mag = -2.5 * np.log10(self.noise_e**2 / self.exposure_time_s)
+        sky_rate = (
+            np.where((self.includes_offset == 0) & (self.level_e > 0), self.sky_e, math.nan) / self.exposure_time_s
+        )
+        moonless_sky_mag = -2.5 * np.log10(sky_rate / self.moon_ratio)
+        for system in set(self.system[is_unnamed].tolist()) - {CATALOGUE_SYSTEM}:
+            rows = is_unnamed & (self.system == system)
+            columns = (self.day_obs, self.begin_s, self.dimming_mag, self.dimming_error_mag, sky_mag, moonless_sky_mag)
+            steps_mag[rows] = find_filter_steps(FluxSeries(*(column[rows] for column in columns)))
+        return steps_mag
+
+    def share_reference(self, index: int) -> Mask:
+        """Return the rows whose fluxes can be compared with those of one row."""
+        return np.asarray((self.system == self.system[index]) & (self.filter_step_mag == self.filter_step_mag[index]))
+
     def _find_dimmed(self) -> Mask:
         """Return the rows whose stars are more than `LOST_LIGHT_MAG` fainter than under a clear sky."""
         is_dimmed = self.dimming_mag > min(0.0, find_quantile(self.dimming_mag, 0.0)) + LOST_LIGHT_MAG
-        for system in set(self.system[is_dimmed].tolist()):
-            rows = self.system == system
-            is_dimmed[rows] = self.dimming_mag[rows] > self._find_clear_dimming(system) + LOST_LIGHT_MAG
+        suspects = {
+            (self.system[index], self.filter_step_mag[index]): int(index) for index in np.flatnonzero(is_dimmed)
+        }
+        for index in suspects.values():
+            rows = self.share_reference(index)
+            is_dimmed[rows] = self.dimming_mag[rows] > self._find_clear_dimming(index) + LOST_LIGHT_MAG
         return is_dimmed
 
-    def _find_clear_dimming(self, system: float) -> float:
-        if system == CATALOGUE_SYSTEM:
+    def _find_clear_dimming(self, index: int) -> float:
+        if self.system[index] == CATALOGUE_SYSTEM:
             return 0.0
-        rows = (self.system == system) & ~self._is_mislabelled
+        rows = self.share_reference(index) & ~self._is_mislabelled
         clear = find_clear_level(self.dimming_mag[rows], self.dimming_error_mag[rows])
         return clear.value if clear else 0.0
 
     def measure_extinction(self, index: int) -> float:
         """Return roughly how much fainter the stars of a row are than under a clear sky [mag]."""
-        return float(self.dimming_mag[index]) - self._find_clear_dimming(self.system[index])
+        return float(self.dimming_mag[index]) - self._find_clear_dimming(index)
 
     def _find_too_sharp(self) -> Mask:
-        """Return the rows whose sources no other exposure confirms, and which are far sharper than all confirmed stars."""
-        is_tied = self.is_tied == 1
-        is_suspect: Mask = (self.fwhm_px < MAX_HIT_FWHM_PX) & ~is_tied & (self.is_for_focus == 0)
+        """Return the rows whose sources may be hits, match no other exposure, and are far sharper than all matched stars."""
+        is_suspect: Mask = (self.fwhm_px < MAX_HIT_FWHM_PX) & (self.has_doubtful_psf == 1) & (self.is_for_focus == 0)
         if not is_suspect.any():
             return is_suspect
 
-        sharpest = find_quantile(self.fwhm[is_tied & (self.is_out_of_focus == 0)], 0.0)
-        is_reference = np.isin(self.system, self.system[is_tied])
-        return is_suspect & ~is_reference & (self.fwhm < MIN_SHARPNESS_RATIO * sharpest)
+        sharpest = find_quantile(self.fwhm[(self.is_tied == 1) & (self.is_out_of_focus == 0)], 0.0)
+        return is_suspect & ~self._is_matched & (self.fwhm < MIN_SHARPNESS_RATIO * sharpest)
+
+    @property
+    def _is_matched(self) -> Mask:
+        """The rows whose stars are those of the catalogue or of another row, which may be a later one."""
+        return np.isin(self.system, self.system[self.is_tied == 1])
 
     def _find_remains(self, rows: Mask) -> Mask:
-        """Return those rows that have only a few unrecognised sources, although no blur hides the stars of their field."""
-        has_few: Mask = rows & (self.is_tied == 0) & (self.n_stars < FEW_SOURCES)
+        """Return those rows that have only a few unmatched sources, although no blur hides the stars of their field."""
+        has_few: Mask = rows & ~self._is_matched & (self.n_stars < FEW_SOURCES)
         has_few &= self.n_stars < LOST_STAR_FRACTION * find_quantile(self.n_stars, 1.0)
         for index in np.flatnonzero(has_few):
             field = rows & self.where(self.records[index].is_as_deep_in_field)

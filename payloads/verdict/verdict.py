@@ -20,21 +20,26 @@ from enum import StrEnum
 from operator import not_
 from typing import Any
 
-from pydantic import Field, model_validator
+from pydantic import Field
 
-from payloads.verdict import stored_form
 from payloads.verdict.actions import Action
+from payloads.verdict.current import ActionState, Currency, CurrentAction, CurrentVerdict, GradeSource
 from payloads.verdict.grades import Judgement, LimitedQuantity
 from payloads.verdict.models import Cause, CauseKind, Evidence
 from rapid.documents import FrozenModel
 
 __all__ = [
     "Action",
+    "ActionState",
     "Cause",
     "CauseKind",
     "Check",
+    "Currency",
+    "CurrentAction",
+    "CurrentVerdict",
     "Evidence",
     "ExposureVerdict",
+    "GradeSource",
     "Judgement",
     "LimitedQuantity",
     "NotMeasured",
@@ -58,6 +63,9 @@ class UnmeasuredCode(StrEnum):
     RECURRENCE = "recurrence"
     PIXEL_VALUES = "pixel_values"
     """The scale of the pixels or the level of the sky is a guess."""
+
+    PLANES = "planes"
+    """The raw is a cube, for which a sample of its planes stands."""
 
     PIXEL_SCALE = "pixel_scale"
     """The camera has none, so that all sizes are in pixels."""
@@ -171,11 +179,6 @@ def find_explanation(check: Check, causes: Iterable[Cause]) -> Cause | None:
     return next(iter(candidates), None)
 
 
-def is_notable(cause: Cause) -> bool:
-    """Return ``cause.is_significant``, under its former name."""
-    return cause.is_significant
-
-
 class Verdict(FrozenModel):
     """The verdict on one exposure. The module's docstring explains how to show it."""
 
@@ -189,11 +192,6 @@ class Verdict(FrozenModel):
     causes: tuple[Cause, ...] = Field(default=(), description="The reason for the grade first, then the largest loss.")
     checks: tuple[Check, ...] = ()
     not_measured: tuple[NotMeasured, ...] = ()
-
-    @model_validator(mode="before")
-    @classmethod
-    def _read_stored_form(cls, document: Any) -> Any:
-        return stored_form.unpack(document) if isinstance(document, dict) else document
 
     def to_stored(self) -> dict[str, Any]:
         """Return the verdict as JSON for stores and messages."""
@@ -227,6 +225,11 @@ class Verdict(FrozenModel):
         return any(unmeasured.code == UnmeasuredCode.PENDING_DETECTORS for unmeasured in self.not_measured)
 
     @property
+    def is_checking(self) -> bool:
+        """Whether it is Good so far, but a CCD that is still awaited may change that."""
+        return self.is_provisional and self.judgement is Judgement.GOOD
+
+    @property
     def has_failed(self) -> bool:
         """Whether it only says that an error has prevented a verdict."""
         return any(unmeasured.what == FAILED_VERDICT for unmeasured in self.not_measured)
@@ -255,7 +258,7 @@ class Verdict(FrozenModel):
     @property
     def grade_word(self) -> str:
         """The grade as it is shown. A provisional Good reads ``Checking``, because an outstanding check may yet fail."""
-        return "Checking" if self.is_provisional and self.judgement is Judgement.GOOD else self.judgement.word
+        return "Checking" if self.is_checking else self.judgement.word
 
     @property
     def word(self) -> str:
@@ -328,6 +331,12 @@ class Verdict(FrozenModel):
         return cause.action.model_copy(update={"direction": "lower" if missed[0].is_upper else "higher"})
 
     @property
+    def graded_statistics(self) -> dict[str, float]:
+        """The statistics over the CCDs that a site's limits have graded, and that a summary lacks, by their names."""
+        checks = (check for check in self.checks if check.requirement.endswith(("_min", "_max", "_mean", "_total")))
+        return {check.requirement: check.value for check in checks if check.value is not None}
+
+    @property
     def all_advice(self) -> str:
         """The actions for all reported causes, each of them once."""
         return " ".join(action.text for action in self.actions)
@@ -364,6 +373,9 @@ class ExposureVerdict(Verdict):
     current_grade: Judgement | None = Field(
         default=None,
         description="The grade that counts now: an observer's, or that with hindsight and the present limits.",
+    )
+    current: CurrentVerdict | None = Field(
+        default=None, description="All that counts now, with the state of each action, and whether it is up to date."
     )
 
 

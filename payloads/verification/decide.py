@@ -24,14 +24,14 @@ from payloads.verification.models import (
     DetectorOutcome,
     ExposureVerification,
     Limits,
-    Measurement,
     Outcome,
-    Scope,
     Subject,
     Verification,
+    VerificationScope,
+    VerificationValue,
     worst_outcome,
 )
-from payloads.verification.thresholds import Threshold, Thresholds, to_date
+from payloads.verification.thresholds import Threshold, ThresholdEntries, to_date
 from rapid.base.runtime.mappings import drop_keys
 from rapid.base.text.name_lists import join_first
 from rapid.definitions.camera.geometry import corners_mm
@@ -88,7 +88,7 @@ class VerificationTarget:
         return len(self.inputs)
 
 
-def compare_with_limits(value: Statistic, threshold: Threshold, *, n_trials: int = 1) -> Measurement:
+def compare_with_limits(value: Statistic, threshold: Threshold, *, n_trials: int = 1) -> VerificationValue:
     """Compare one value with its limits.
 
     If a test is made ``n_trials`` times, the allowance for chance grows so that a false alarm stays about as rare.
@@ -103,12 +103,12 @@ def compare_with_limits(value: Statistic, threshold: Threshold, *, n_trials: int
     'pass'
     """
     if value.value is None or not math.isfinite(value.value):
-        return Measurement(outcome=Outcome.NOT_MEASURED, note=value.note or "not a finite number")
+        return VerificationValue(outcome=Outcome.NOT_MEASURED, note=value.note or "not a finite number")
     statistic, error = value.value, value.error
     if value.is_in_standard_errors:
         total_error = math.hypot(error or 0.0, threshold.floor)
         if total_error <= 0:
-            return Measurement(outcome=Outcome.NOT_MEASURED, note="its error is not known")
+            return VerificationValue(outcome=Outcome.NOT_MEASURED, note="its error is not known")
         statistic, error = statistic / total_error, None
     chance_sigma = (
         math.sqrt(threshold.chance_sigma**2 + 2.0 * math.log(max(n_trials, 1))) if threshold.chance_sigma else 0.0
@@ -119,11 +119,11 @@ def compare_with_limits(value: Statistic, threshold: Threshold, *, n_trials: int
         outcome = Outcome.FAIL
     elif threshold.warn is not None and threshold.warn.excess(statistic) > allowance:
         outcome = Outcome.WARN
-    measured = Measurement(value=_round_value(statistic), uncertainty=_round_value(error), outcome=outcome)
+    measured = VerificationValue(value=_round_value(statistic), uncertainty=_round_value(error), outcome=outcome)
     return _allow_harmless(measured, value.harm) if threshold.only_if_harmful else measured
 
 
-def _allow_harmless(measured: Measurement, harm: float | None) -> Measurement:
+def _allow_harmless(measured: VerificationValue, harm: float | None) -> VerificationValue:
     if harm is None or harm >= 1.0 or measured.outcome is Outcome.PASS:
         return measured
     outcome = Outcome.PASS if harm <= MAX_NEGLIGIBLE_HARM else Outcome.WARN
@@ -134,7 +134,7 @@ def _allow_harmless(measured: Measurement, harm: float | None) -> Measurement:
     )
 
 
-def _as_warning(measured: Measurement) -> Measurement:
+def _as_warning(measured: VerificationValue) -> VerificationValue:
     if measured.outcome is not Outcome.FAIL:
         return measured
     return measured.model_copy(update={"outcome": Outcome.WARN, "note": "the camera's definition has only a guess"})
@@ -148,7 +148,7 @@ def verify_detector(
     target: VerificationTarget,
     metrics: Mapping[str, Metric],
     amps: Mapping[str, Mapping[str, Metric]],
-    thresholds: Thresholds,
+    thresholds: ThresholdEntries,
 ) -> Verification:
     """Verify one detector of a calibration exposure, or one new calib.
 
@@ -160,7 +160,7 @@ def verify_detector(
     """
     observing_day = to_date(target.day_obs)
 
-    def limits_for(scope: Scope, **selection: object) -> dict[str, Threshold]:
+    def limits_for(scope: VerificationScope, **selection: object) -> dict[str, Threshold]:
         entries = thresholds.applicable(
             kind=target.kind, subject=target.subject, scope=scope, camera=target.camera, at=observing_day, detector=target.detector, **selection,  # type: ignore[arg-type] # amp, or nothing
         )  # fmt: skip
@@ -171,13 +171,13 @@ def verify_detector(
     levels = [
         level for name, row in amps.items() if name not in excluded and (level := get_number(row, "residual_mean_e"))
     ]
-    measured_values: dict[str, dict[str, Measurement]] = {}
+    measured_values: dict[str, dict[str, VerificationValue]] = {}
     limits: dict[str, Limits] = {}
     amp_limits: dict[str, Limits] = {}
     # Few tests apply to a master of another program, and it passes unless one of them objects.
     outcomes = [Outcome.PASS] if metrics.get("is_imported") else []
 
-    def record(place: str, test: str, measurement: Measurement, test_limits: Limits) -> None:
+    def record(place: str, test: str, measurement: VerificationValue, test_limits: Limits) -> None:
         if limits.setdefault(test, test_limits) != test_limits:
             amp_limits[f"{place} {test}"] = test_limits
         if measurement.outcome is not Outcome.NOT_MEASURED or test_limits.required:
@@ -197,7 +197,7 @@ def verify_detector(
             lacks_bias=target.lacks_bias,
         )
         row = measured_values[amp.name] = {}
-        for test, threshold in limits_for(Scope.AMP, amp=amp).items():
+        for test, threshold in limits_for(VerificationScope.AMP, amp=amp).items():
             measurement = compare_with_limits(
                 AMP_MEASURES[target.kind][test](amp_inputs), threshold, n_trials=target.n_detectors
             )
@@ -206,10 +206,10 @@ def verify_detector(
                 measurement, test_limits = _as_warning(measurement), test_limits.model_copy(update={"required": False})
             row[test] = measurement
             record(amp.name, test, measurement, test_limits)
-    tests: dict[str, Measurement] = {}
+    tests: dict[str, VerificationValue] = {}
     included_amp_metrics = drop_keys(amps, excluded)
     detector_inputs = DetectorInputs(metrics=metrics, metrics_by_amp=included_amp_metrics, kind=target.kind)
-    detector_thresholds = limits_for(Scope.DETECTOR)
+    detector_thresholds = limits_for(VerificationScope.DETECTOR)
     if len(measured_values) < MIN_AMPS_FOR_SCATTER:
         detector_thresholds.pop("SCATTER", None)  # this test compares amplifiers
     for test, threshold in detector_thresholds.items():
@@ -255,7 +255,7 @@ def combine_verifications(
     camera: Camera,
     levels_e: Mapping[str, float] | None = None,
     unverified_detectors: Mapping[str, str] | None = None,
-    thresholds: Thresholds,
+    thresholds: ThresholdEntries,
     calib_ids: Mapping[str, str] | None = None,
 ) -> ExposureVerification | None:
     """Return the verdict on an exposure or build over all its detectors, or None if there is no verification.
@@ -272,11 +272,11 @@ def combine_verifications(
         return None
     first = by_detector[0]
     limits: dict[str, Limits] = {}
-    tests: dict[str, Measurement] = {}
+    tests: dict[str, VerificationValue] = {}
     exposure_thresholds = thresholds.applicable(
         kind=first.kind,
         subject=first.subject,
-        scope=Scope.EXPOSURE,
+        scope=VerificationScope.EXPOSURE,
         camera=camera.name,
         at=to_date(exposure_id_to_day_obs(first.exposure)),
     )
@@ -324,7 +324,7 @@ def combine_detector_results(
     results: Iterable[MeasuredDetector],
     *,
     camera: Camera,
-    thresholds: Thresholds,
+    thresholds: ThresholdEntries,
     unverified_detectors: Mapping[str, str] | None = None,
     calib_ids: Mapping[str, str] | None = None,
 ) -> ExposureVerification | None:

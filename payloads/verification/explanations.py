@@ -76,6 +76,10 @@ _EXPLANATIONS = {
     "PATCH": _Explanation(
         "Light leak: a patch of the dark is brighter than the rest by {value} times the noise",
         "Repeat the darks at night, or with the camera covered.", _format_plain),
+    "ZEROS": _Explanation(
+        "The bias is cut off at zero in {value} of its pixels",
+        "Set the camera's offset to that of the lights, high enough for no pixel to be zero, then repeat the biases.",
+        _format_percent),
     "STARS": _Explanation(
         "There are {value} stars in the master flat", "Move the telescope between sky flats, and take five or more.",
         _format_plain),
@@ -106,7 +110,7 @@ _EXPLANATIONS = {
 # fmt: on
 
 
-class Fault(NamedTuple):
+class PhysicalFault(NamedTuple):
     """A physical fault, and what to do about it. Its code stays the same if its texts are reworded."""
 
     code: str
@@ -114,18 +118,18 @@ class Fault(NamedTuple):
     action: str
 
 
-_DEAD = Fault("dead", "Dead amplifier", _CHECK_ELECTRONICS)
-_CHANGED_BIAS = Fault("changed_bias", "Changed bias level", _CHECK_ELECTRONICS)
-_STRAY_LIGHT = Fault("stray_light", "Light leak or warm sensor", _CHECK_DARKNESS)
-_UNEVEN_LIGHT = Fault(
+_DEAD = PhysicalFault("dead", "Dead amplifier", _CHECK_ELECTRONICS)
+_CHANGED_BIAS = PhysicalFault("changed_bias", "Changed bias level", _CHECK_ELECTRONICS)
+_STRAY_LIGHT = PhysicalFault("stray_light", "Light leak or warm sensor", _CHECK_DARKNESS)
+_UNEVEN_LIGHT = PhysicalFault(
     "uneven_light", "Shaded or unevenly lit flat", "Check the dome, the screen and the lamp, then repeat the flats."
 )
-_CHANGED_GAIN = Fault("changed_gain", "Changed gain", _CHECK_ELECTRONICS)
+_CHANGED_GAIN = PhysicalFault("changed_gain", "Changed gain", _CHECK_ELECTRONICS)
 
 MIN_LIVE_RATIO = -0.9
 """Value of the test RATIO below which an amplifier shows no light."""
 
-TESTS_BY_PRECEDENCE = ("READ_NOISE", "SATURATED", "LEVEL", "LIGHT", "PATCH", "DARK_CURRENT", "MEAN", "RATIO")
+TESTS_BY_PRECEDENCE = ("READ_NOISE", "ZEROS", "SATURATED", "LEVEL", "LIGHT", "PATCH", "DARK_CURRENT", "MEAN", "RATIO")
 """The tests that point to a cause. A fault that fails one of them often fails the later ones and all others too."""
 
 _EXPLAINED_KINDS = frozenset({"bias", "dark", "flat"})
@@ -168,7 +172,7 @@ def blames_electronics(cause: str, kind: str) -> bool:
     return explanation is None or explanation.action is _CHECK_ELECTRONICS
 
 
-def name_fault(result: TestResult, kind: str, *, is_widespread: bool) -> Fault | None:
+def name_fault(result: TestResult, kind: str, *, is_widespread: bool) -> PhysicalFault | None:
     """Return the fault that a failed test indicates; None if its finding already says so, or if it is unknown.
 
     ``is_widespread`` says whether the test objects to much of the CCD, as for light, or to few of its amplifiers.
@@ -176,7 +180,11 @@ def name_fault(result: TestResult, kind: str, *, is_widespread: bool) -> Fault |
     if result.outcome is not Outcome.FAIL or result.value is None or kind not in _EXPLAINED_KINDS:
         return None
     if result.test == "READ_NOISE":
-        return _DEAD if result.value < 1.0 else Fault("noisy", "Noisy amplifier", _EXPLANATIONS["READ_NOISE"].action)
+        return (
+            _DEAD
+            if result.value < 1.0
+            else PhysicalFault("noisy", "Noisy amplifier", _EXPLANATIONS["READ_NOISE"].action)
+        )
     if result.test in {"MEAN", "DARK_CURRENT"}:
         return _STRAY_LIGHT if is_widespread and result.value > 0 else _CHANGED_BIAS
     if kind != "flat":

@@ -9,7 +9,7 @@ from payloads.verification.decide import MAX_FAILURES_LISTED, combine_detector_r
 from payloads.verification.explanations import TESTS_BY_PRECEDENCE, explain_test, name_fault
 from payloads.verification.layout import as_json, as_yaml, detector_layout, exposure_layout
 from payloads.verification.models import ExposureVerification, Outcome, TestResult, Verification
-from payloads.verification.thresholds import Thresholds
+from payloads.verification.thresholds import ThresholdEntries
 from rapid.definitions.camera.models import Camera
 
 
@@ -35,7 +35,7 @@ def report_exposure(
     detector_results: Sequence[MeasuredDetector],
     *,
     camera: Camera,
-    thresholds: Thresholds,
+    thresholds: ThresholdEntries,
     unverified_detectors: Mapping[str, str],
 ) -> ExposureReport | None:
     """Return the verdict on the results of an exposure, or None if none of them has a verification.

@@ -12,10 +12,10 @@ from typing import Any
 
 import yaml
 
-from payloads.verification.models import ExposureVerification, Measurement, Outcome, Verification
+from payloads.verification.models import ExposureVerification, Outcome, Verification, VerificationValue
 
 
-def _has_passed(measurement: Measurement) -> bool | None:
+def _has_passed(measurement: VerificationValue) -> bool | None:
     return None if measurement.outcome is Outcome.NOT_MEASURED else measurement.outcome.is_success
 
 
@@ -65,12 +65,12 @@ def detector_layout(verification: Verification, *, calib_id: str | None = None) 
     return document
 
 
-def _list_successes(tests: dict[str, Measurement]) -> dict[str, bool | None]:
+def _list_successes(tests: dict[str, VerificationValue]) -> dict[str, bool | None]:
     successes = {test: _has_passed(measurement) for test, measurement in tests.items()}
     return successes | {"SUCCESS": _all_passed(list(tests.values()))}
 
 
-def _all_passed(measurements: list[Measurement]) -> bool | None:
+def _all_passed(measurements: list[VerificationValue]) -> bool | None:
     """Return whether no test failed, or None if there are tests but none was measured."""
     measured = [measurement for measurement in measurements if measurement.outcome is not Outcome.NOT_MEASURED]
     if not measured:

@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING
 
 from payloads.combine.sampling import PAIR_ROW_STEP
 from payloads.measured import Metric, get_number
-from payloads.verification.models import Scope, Subject
+from payloads.verification.models import Subject, VerificationScope
 from rapid.base.runtime.lazy_modules import lazy_module
 from rapid.base.runtime.numbers import clamp
 from rapid.definitions.camera.models import Amp, Box
@@ -504,13 +504,18 @@ def is_applicable(test: str, kind: str, metrics: Mapping[str, Metric]) -> bool:
     return not metrics.get("is_imported") or test == "PIXELS" or (kind, test) == ("bias", "LEVEL")
 
 
-_METRIC_BY_OPTIONAL_TEST = {"LIGHT": "uneven_light_e_per_s", "PATCH": "lit_patch_sigma", "STARS": "n_stars_in_flat"}
-"""The tests whose metrics the builds of earlier releases may lack."""
+_METRIC_BY_OPTIONAL_TEST = {
+    "LIGHT": "uneven_light_e_per_s",
+    "PATCH": "lit_patch_sigma",
+    "STARS": "n_stars_in_flat",
+    "ZEROS": "zero_px_fraction",
+}
+"""The tests whose metrics a stored build may lack."""
 
 _BUILD_MEASURES = {"LEVELS": _input_level_scatter, "CLIPPED": _metric("n_clipped_fraction")}
 
 DETECTOR_MEASURES: dict[str, dict[str, Callable[[DetectorInputs], Statistic]]] = {
-    "bias": dict(_BUILD_MEASURES),
+    "bias": {**_BUILD_MEASURES, "ZEROS": _metric("zero_px_fraction")},
     "dark": {**_BUILD_MEASURES, "LIGHT": _uneven_light, "PATCH": _metric("lit_patch_sigma")},
     "flat": {**_BUILD_MEASURES, "SCATTER": _amp_level_scatter, "STARS": _metric("n_stars_in_flat")},
     "ptc": {"N_PAIRS": _metric("n_pairs")},
@@ -533,10 +538,10 @@ EXPOSURE_MEASURES: dict[str, dict[str, Callable[[Mapping[str, float]], Statistic
 }
 
 
-def known_tests(kind: str, scope: Scope) -> frozenset[str]:
+def known_tests(kind: str, scope: VerificationScope) -> frozenset[str]:
     """Return the names of the tests of a kind, for amps, detectors or exposures."""
-    if scope is Scope.AMP:
+    if scope is VerificationScope.AMP:
         return frozenset(AMP_MEASURES.get(kind, {}))
-    if scope is Scope.DETECTOR:
+    if scope is VerificationScope.DETECTOR:
         return frozenset(DETECTOR_MEASURES.get(kind, {}))
     return frozenset(EXPOSURE_MEASURES.get(kind, {}))

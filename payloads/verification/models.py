@@ -9,7 +9,6 @@ from enum import StrEnum
 
 from pydantic import Field, model_validator
 
-from rapid.base.text.stored_records import read_record
 from rapid.documents import FrozenModel
 
 
@@ -45,7 +44,7 @@ def worst_outcome(outcomes: "Iterator[Outcome] | list[Outcome]") -> Outcome:
     return max(outcomes, key=_SEVERITY.index, default=Outcome.NOT_MEASURED)
 
 
-class Scope(StrEnum):
+class VerificationScope(StrEnum):
     """The level at which a test is applied: amplifier, detector or exposure."""
 
     AMP = "amp"
@@ -105,7 +104,7 @@ class Limits(FrozenModel):
     valid_from: str = Field(default="", description="Date of the entry in the thresholds.")
 
 
-class Measurement(FrozenModel):
+class VerificationValue(FrozenModel):
     """The value and outcome of one test of one amp, detector or exposure."""
 
     value: float | None = Field(default=None, description="None if it could not be measured.")
@@ -188,8 +187,8 @@ class Verification(FrozenModel):
     inputs: tuple[int, ...] = Field(default=(), description="Exposures from which a calib was built.")
     outcome: Outcome
     thresholds: str = Field(default="", description="Digest of the thresholds in force.")
-    amps: dict[str, dict[str, Measurement]] = Field(default_factory=dict)
-    tests: dict[str, Measurement] = Field(default_factory=dict)
+    amps: dict[str, dict[str, VerificationValue]] = Field(default_factory=dict)
+    tests: dict[str, VerificationValue] = Field(default_factory=dict)
     limits: dict[str, Limits] = Field(default_factory=dict)
     amp_limits: dict[str, Limits] = Field(default_factory=dict)
     excluded: dict[str, str] = Field(default_factory=dict)
@@ -206,7 +205,7 @@ class Verification(FrozenModel):
         """Return the limits of a test of an amplifier, or of the detector if ``amp`` is None."""
         return self.amp_limits.get(f"{amp or 'DET'} {test}") or self.limits.get(test) or Limits()
 
-    def _result(self, amp: str | None, test: str, measurement: Measurement) -> TestResult:
+    def _result(self, amp: str | None, test: str, measurement: VerificationValue) -> TestResult:
         limits = self.limits_of(amp, test)
         return TestResult(
             detector=self.detector_name,
@@ -264,7 +263,7 @@ class Verification(FrozenModel):
     @classmethod
     def from_stored(cls, document: object) -> "Verification":
         """Return the verification of a stored document."""
-        return read_record(cls, document)
+        return cls.model_validate(document)
 
 
 class DetectorOutcome(FrozenModel):
@@ -288,7 +287,7 @@ class ExposureVerification(FrozenModel):
     n_amps: int
     n_failed_amps: int
     detectors: dict[str, DetectorOutcome] = Field(default_factory=dict)
-    tests: dict[str, Measurement] = Field(default_factory=dict, description="Tests over all detectors.")
+    tests: dict[str, VerificationValue] = Field(default_factory=dict, description="Tests over all detectors.")
     limits: dict[str, Limits] = Field(default_factory=dict)
     without: dict[str, str] = Field(
         default_factory=dict, description="The detectors without a verification, each with the reason."

@@ -14,12 +14,13 @@ from typing import Annotated, Any
 
 from pydantic import Field, ValidationError, field_validator, model_validator
 
-from payloads.verification.models import Interval, Limits, Scope, Subject
+from payloads.verification.models import Interval, Limits, Subject, VerificationScope
 from rapid.base.runtime.live_files import LiveFiles
 from rapid.base.text.checksums import sha256_hex
+from rapid.base.text.error_wording import describe_error
 from rapid.base.text.known_names import find_closest, suggest_names
 from rapid.base.text.site_files import read_yaml
-from rapid.base.text.validation_errors import describe_error, find_line
+from rapid.base.text.validation_errors import find_line
 from rapid.definitions.calib_kinds import CALIB_KINDS
 from rapid.definitions.camera.models import Amp, Camera, Detector
 from rapid.definitions.camera.store import list_cameras, load_camera
@@ -42,7 +43,7 @@ class Threshold(FrozenModel):
     kinds: Annotated[tuple[str, ...], ONE_OR_MANY] = Field(
         min_length=1, description="Kinds of calibration that the entry applies to."
     )
-    scope: Scope = Scope.AMP
+    scope: VerificationScope = VerificationScope.AMP
     subjects: tuple[Subject, ...] = Field(
         default=(Subject.EXPOSURE, Subject.MASTER),
         min_length=1,
@@ -108,7 +109,7 @@ class Threshold(FrozenModel):
                 raise ValueError(f"warn.{end} is outside of error.{end}: no value could be a warning")
         if self.valid_to is not None and self.valid_to <= self.valid_from:
             raise ValueError("valid_to is not after valid_from")
-        if self.amps and self.scope is not Scope.AMP:
+        if self.amps and self.scope is not VerificationScope.AMP:
             raise ValueError(f"amps: a test of a {self.scope.value} has none")
         return self
 
@@ -130,7 +131,7 @@ class Threshold(FrozenModel):
         )
 
 
-class Thresholds:
+class ThresholdEntries:
     """The entries of all files, in order. The first ``n_packaged`` apply only where no other does."""
 
     def __init__(self, entries: Iterable[Threshold], *, n_packaged: int = 0) -> None:
@@ -138,7 +139,7 @@ class Thresholds:
         self.entries = tuple(entries)
         text = json.dumps([entry.model_dump(mode="json") for entry in self.entries], sort_keys=True)
         self.digest = sha256_hex(text)[:12]
-        self._by_kind: dict[tuple[str, Scope], list[tuple[int, Threshold]]] = {}
+        self._by_kind: dict[tuple[str, VerificationScope], list[tuple[int, Threshold]]] = {}
         for index, entry in enumerate(self.entries):
             for kind in entry.kinds:
                 self._by_kind.setdefault((kind, entry.scope), []).append((index, entry))
@@ -148,7 +149,7 @@ class Thresholds:
         *,
         kind: str,
         subject: Subject,
-        scope: Scope,
+        scope: VerificationScope,
         camera: str,
         at: date,
         detector: Detector | None = None,
@@ -226,7 +227,7 @@ def read_thresholds(path: Path) -> tuple[Threshold, ...]:
     return tuple(entries)
 
 
-def load_thresholds(path: Path | None = None) -> Thresholds:
+def load_thresholds(path: Path | None = None) -> ThresholdEntries:
     """Return the packaged thresholds, and the last valid ones in a site's file.
 
     Raises
@@ -237,7 +238,7 @@ def load_thresholds(path: Path | None = None) -> Thresholds:
     return _FILES.read(path or BUILT_IN_PATH)
 
 
-def _load(path: Path) -> Thresholds:
+def _load(path: Path) -> ThresholdEntries:
     from payloads.verification.measures import known_tests
 
     entries = read_thresholds(BUILT_IN_PATH)
@@ -253,13 +254,13 @@ def _load(path: Path) -> Thresholds:
                     f"thresholds.{index}.test",
                     f"{entry.test} is not a test of a {entry.scope.value} of kind {kind}; there are {valid_names}",
                 )
-    return Thresholds(entries, n_packaged=n_packaged)
+    return ThresholdEntries(entries, n_packaged=n_packaged)
 
 
 _FILES = LiveFiles("thresholds", _load)
 
 
-def check_detector_names(thresholds: Thresholds, camera: Camera, *, file: Path | None = None) -> None:
+def check_detector_names(thresholds: ThresholdEntries, camera: Camera, *, file: Path | None = None) -> None:
     """Raise an error for entries that name unknown detectors or amps, because they would never apply.
 
     One of the entry's cameras must have them; without ``cameras``, any known camera.

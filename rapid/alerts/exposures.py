@@ -1,8 +1,8 @@
 """The newest exposures as alert rules see them, and the check whether the next one is late."""
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable
 from dataclasses import dataclass, field, replace
-from datetime import UTC, datetime, timedelta
+from datetime import datetime, timedelta
 from functools import cached_property
 from typing import Any
 
@@ -12,6 +12,7 @@ from payloads.verdict.verdict import Action, Judgement
 from rapid.alerts.blind_spots import GRADE, find_blind_spots
 from rapid.alerts.cause_groups import find_group, find_main_group, names_dead_amps
 from rapid.alerts.rhythm import MIN_PAUSE_S, RHYTHM_WINDOW, AnnouncedVisit, Beat, find_cadence_s, find_overdue_time
+from rapid.base.runtime.clock import utc_now
 from rapid.base.runtime.mappings import get_text
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.camera.purposes import Purpose
@@ -94,7 +95,7 @@ class AlertExposure:
     @classmethod
     def from_summary(cls, summary: ExposureSummary) -> "AlertExposure":
         """Return the values that one pipeline's summary gives for an exposure."""
-        verdict, summarised_at = summary.verdict, as_utc(summary.gathered_at or datetime.now(UTC))
+        verdict, summarised_at = summary.verdict, as_utc(summary.gathered_at or utc_now())
         grade = verdict.judgement.value if verdict and verdict.judgement is not Judgement.CANNOT_TELL else None
         is_provisional = verdict is not None and verdict.is_provisional
         if is_provisional and grade == Judgement.GOOD:
@@ -144,10 +145,6 @@ class AlertExposure:
         exposed_at = self.taken_at - timedelta(seconds=StoredMetadata(self.values).exposure_time_s or 0.0)
         return [Order(**dict(action), exposed_at=exposed_at if is_live else None) for action in self.actions]
 
-    def list_acknowledged(self, alerts: Sequence[Alert]) -> list[Order]:
-        """Return those of its orders that somebody has acknowledged in one of the firing alerts."""
-        return [order for order in self.orders if any(alert.covers(order, self.exposure_id) for alert in alerts)]
-
     @property
     def is_defocused(self) -> bool:
         """Whether it is out of focus on purpose."""
@@ -196,7 +193,7 @@ class AlertExposure:
         start = header_start or self.taken_at - timedelta(seconds=min(self.duration_s, 86_400.0))
         time_spans = ((start, self.taken_at), (self.summarised_at, self.summarised_at))
         return any(
-            alert.begun_at <= span_end and span_start <= (alert.resolved_at or datetime.now(UTC))
+            alert.begun_at <= span_end and span_start <= (alert.resolved_at or utc_now())
             for span_start, span_end in time_spans
         )
 
@@ -245,7 +242,7 @@ def _is_same_night(exposure: AlertExposure, newest: AlertExposure) -> bool:
     return is_live and timedelta(0) <= newest.taken_at - exposure.taken_at <= MAX_GAP_AT_DATE_CHANGE
 
 
-class RecentExposures:
+class NewestExposures:
     """The newest exposures of the newest night.
 
     Attributes

@@ -10,7 +10,7 @@ from rapid.alerts.amplifiers import DeadAmplifiers
 from rapid.alerts.clock_error import ClockError
 from rapid.alerts.decide import RuleEngine
 from rapid.alerts.expected_faults import ReportedAmplifiers, drop_converging_alignments
-from rapid.alerts.exposures import AlertExposure, RecentExposures
+from rapid.alerts.exposures import AlertExposure, NewestExposures
 from rapid.alerts.orders import note_carried_out
 from rapid.alerts.rhythm import AnnouncedVisit
 from rapid.alerts.rules import AlertRule, SystemValue
@@ -43,7 +43,7 @@ class AlertMonitor:
         history: Iterable[AlertExposure] = (),
     ) -> None:
         self.engine = RuleEngine(rules, alerts)
-        self.recent = RecentExposures(camera)
+        self.recent = NewestExposures(camera)
         self.night = NightStateChange()
         self._amps = DeadAmplifiers(camera)
         self._reported_amps = ReportedAmplifiers()

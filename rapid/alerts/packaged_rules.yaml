@@ -242,6 +242,17 @@
   message: "The last {value} files cannot be read ({detail})."
   action: Check the camera's readout and the disk of its raws.
 
+- name: skipped_files
+  description: >-
+    It fires when three new files are skipped because they do not fit the camera, and no exposure is measured in between.
+    Files like those that have arrived beside the camera's own, such as a guider's, count only after half an hour.
+  system: n_skipped_files
+  when: {min: 3}
+  expire_after_s: 3600
+  severity: serious
+  message: "No new file is graded, because all are skipped: {detail}."
+  action: If they are from this camera, restore its settings, or correct its definition and restart.
+
 - name: full_disk
   description: It fires when a disk has only 2 % free.
   system: disk_free_percent

@@ -11,7 +11,6 @@ from urllib.parse import urlsplit
 
 from pydantic import (
     AfterValidator,
-    AliasChoices,
     AnyUrl,
     Field,
     PrivateAttr,
@@ -31,7 +30,10 @@ from rapid.errors import ConfigurationError, StoreError
 from rapid.redaction import describe_server, list_url_secrets, remember_setting
 from rapid.stores.alerts.models import Alert, Severity
 
-__all__ = ["Receiver", "WebAddress", "channel_names"]
+__all__ = [
+    "Receiver",
+    "WebAddress",
+]
 
 BUILT_IN_CHANNELS = {
     "alertmanager": "rapid.publish.alerts.channels.alertmanager:Alertmanager",
@@ -89,7 +91,6 @@ class Receiver(FrozenModel):
 
     min_severity: Severity | None = Field(
         default=None,
-        validation_alias=AliasChoices("min_severity", "least"),
         description="Only alerts of at least this severity; by default warning, or serious for an escalation.",
     )
     acknowledge: bool = Field(default=False, description="Also report that somebody has acknowledged an alert.")

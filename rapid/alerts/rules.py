@@ -9,7 +9,7 @@ from fnmatch import fnmatchcase
 from functools import lru_cache
 from typing import Any, Self
 
-from pydantic import AliasChoices, Field, ValidationInfo, field_validator, model_validator
+from pydantic import Field, ValidationInfo, field_validator, model_validator
 
 from payloads.analyses import analysis_names
 from payloads.verdict.identity_cache import cache_by_identity
@@ -54,6 +54,7 @@ class SystemValue(StrEnum):
     N_WORKERS = "n_workers"
     N_OVERDUE_SUMMARIES = "n_overdue_summaries"
     N_UNREADABLE_RAWS = "n_unreadable"
+    N_SKIPPED_FILES = "n_skipped_files"
     N_FAILED_EXPOSURES = "n_failed_exposures"
     N_UNGRADED_EXPOSURES = "n_ungraded_exposures"
     N_EXPOSURES_WITHOUT_STEP = "n_exposures_without_step"
@@ -96,7 +97,6 @@ class AlertRule(FrozenModel):
     formula: str | None = Field(
         default=None,
         max_length=250,
-        validation_alias=AliasChoices("formula", "summary"),
         description="`verdict`, or a formula of the metrics and header values in an exposure's summary.",
     )
     telemetry: SeriesStatistic | None = None
@@ -125,7 +125,6 @@ class AlertRule(FrozenModel):
         default=0.0,
         ge=0,
         le=7 * DAY_S,
-        validation_alias=AliasChoices("cooldown_s", "cooldown", "pause_s"),
         description="Minimum time between the starts of two alerts [s].",
     )
     during: tuple[NightState, ...] = Field(
@@ -144,32 +143,27 @@ class AlertRule(FrozenModel):
     expire_after_s: float | None = Field(
         default=None,
         gt=0,
-        validation_alias=AliasChoices("expire_after_s", "over_after_s"),
         description="The alert expires after this time without a new value [s].",
     )
 
     severity: Severity = Field(
         default=Severity.WARNING,
-        validation_alias=AliasChoices("severity", "alert"),
         description="The severity of its alerts.",
     )
     group: str | None = Field(
         default=None,
         pattern=NAME,
         max_length=64,
-        validation_alias=AliasChoices("group", "trouble"),
         description="Rules with the same group share one alert.",
     )
     message: str = Field(
         default="",
         max_length=500,
-        validation_alias=AliasChoices("message", "sentence"),
         description="Text that says what is wrong. If empty, it is made from the name of the rule and the value.",
     )
     action: str = Field(
         default="",
         max_length=500,
-        validation_alias=AliasChoices("action", "text"),
         description="Text that tells the observer what to do.",
     )
     with_actions: bool | None = Field(

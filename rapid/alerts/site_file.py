@@ -4,7 +4,7 @@ from collections.abc import Iterable
 from pathlib import Path
 from typing import Annotated, Any
 
-from pydantic import AliasChoices, BeforeValidator, Field, ValidationError, ValidationInfo, field_validator
+from pydantic import BeforeValidator, Field, ValidationError, ValidationInfo, field_validator
 
 from rapid.alerts.receivers import Receiver, read_receiver
 from rapid.alerts.rules import VALUE_SOURCE_FIELDS, AlertRule, sort_by_dependency
@@ -23,17 +23,10 @@ class AlertFile(FrozenModel):
     """Rules and receivers."""
 
     alerts: tuple[AlertRule, ...] = ()
-    receivers: tuple[Annotated[Receiver, BeforeValidator(read_receiver)], ...] = Field(
-        default=(), validation_alias=AliasChoices("receivers", "tell")
-    )
+    receivers: tuple[Annotated[Receiver, BeforeValidator(read_receiver)], ...] = ()
     max_exposure_age_s: float | None = Field(
         default=3600.0, gt=0, description="Age from which data may count as old and notify nobody [s]; null for never."
     )
-
-    @property
-    def tell(self) -> tuple[Receiver, ...]:
-        """The former name of ``receivers``."""
-        return self.receivers
 
     @field_validator("alerts", "receivers", mode="before")
     @classmethod
@@ -45,21 +38,14 @@ class AlertFile(FrozenModel):
 
 def _with_packaged_fields(entry: Any, packaged: dict[str, AlertRule]) -> Any:
     """Complete an entry that does not say where its values come from with the fields of the packaged rule of that name."""
-    if not isinstance(entry, dict) or entry.keys() & {*VALUE_SOURCE_FIELDS, "summary"}:  # former key of `formula`
+    if not isinstance(entry, dict) or entry.keys() & VALUE_SOURCE_FIELDS:
         return entry
     name = str(entry.get("name"))
     if suggestion := find_misspelled(name, packaged):
         raise ValueError(f"there is no packaged rule {name}; did you mean {suggestion}?")
     if name not in packaged:
         return entry
-    # The entry may spell a key differently from the packaged rule.
-    overridden_fields = {
-        key
-        for key, field in AlertRule.model_fields.items()
-        if isinstance(field.validation_alias, AliasChoices)
-        and any(alias in entry for alias in field.validation_alias.choices)
-    }
-    return packaged[name].model_dump(exclude_unset=True, exclude=overridden_fields) | entry
+    return packaged[name].model_dump(exclude_unset=True) | entry
 
 
 def load_alerts(file: Path | None, *, tolerances: Iterable[AlertRule] = ()) -> AlertFile:
@@ -77,7 +63,7 @@ def load_alerts(file: Path | None, *, tolerances: Iterable[AlertRule] = ()) -> A
     }
     if file is None:
         return AlertFile(alerts=tuple(packaged.values()))
-    document = read_yaml(file, model=AlertFile, is_secret=True) or {}
+    document = read_yaml(file, model=AlertFile, kind="alerts", is_secret=True) or {}
     try:
         site_config = AlertFile.model_validate(document, context=packaged)
     except ValidationError as error:

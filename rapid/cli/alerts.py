@@ -1,6 +1,7 @@
 """`rapid alerts`: list, acknowledge and silence alerts, replay rules on past nights, and send test notifications."""
 
 import re
+from collections.abc import Sequence
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated
@@ -10,15 +11,15 @@ import typer
 from rapid.base.runtime.progress import Stage, StageReport
 from rapid.base.text.known_names import suggest_names
 from rapid.base.text.plain_text import one_line
-from rapid.board.health.findings import MIN_FAILING_S
-from rapid.board.health.reports import put_reports
 from rapid.cli.options import AsJson, CameraName, DataFolderOption, RedisUrlOption, parse_path, read_day
 from rapid.cli.output import print_json, print_list, print_result
 from rapid.cli.shared_options import CommandGroup
 from rapid.cli.stores import DataStores, LiveStores, Stores, open_job_queue, whoami
+from rapid.coordination.health.findings import MIN_FAILING_S
+from rapid.coordination.health.reports import put_reports
 from rapid.definitions.camera.store import camera_name
 from rapid.definitions.telemetry import describe_mixed_sensors
-from rapid.errors import BadRequestError, ConfigurationError, RapidError
+from rapid.errors import BadRequestError, ConfigurationError, RapidError, RefusedError
 from rapid.stores.alerts.models import Alert, Silence
 from rapid.stores.alerts.silences import SilenceStore
 from rapid.stores.alerts.store import AlertStore, start_of_observing_day
@@ -73,16 +74,44 @@ def _describe_alert(alert: Alert) -> str:
 
 
 @alerts_app.command("acknowledge")
-def acknowledge(stores: LiveStores, number: AlertNumber) -> None:
-    """Record that you are dealing with an alert.
+def acknowledge(
+    stores: LiveStores,
+    number: Annotated[int | None, typer.Argument(min=1, max=2**53, help="Number of the alert.")] = None,
+    move: Annotated[
+        bool, typer.Option("--move", help="The move that the newest verdict orders, also if it has raised no alert.")
+    ] = False,
+) -> None:
+    """Record that you are dealing with an alert, or that you carry out a move.
 
     Example: rapid alerts acknowledge 12
     """
-    alert = AlertStore(stores.results.engine).acknowledge(
-        stores.camera.name, number, by=whoami(), now=datetime.now(UTC)
-    )
-    stores.notify("log_changed", **alert.to_event("seen"))  # "seen" is the event's spelling of "acknowledged"
-    print(f"alert {alert.id}: acknowledged by {one_line(alert.acknowledged_by)}")
+    if (number is None) != move:
+        raise typer.BadParameter("give the number of an alert, or --move")
+    if number is None:
+        changed = _acknowledge_newest_move(stores)
+    else:
+        store = AlertStore(stores.results.engine)
+        changed = [store.acknowledge(stores.camera.name, number, by=whoami(), now=datetime.now(UTC))]
+    for alert in changed:
+        stores.notify("alert_changed", **alert.to_event("seen"))  # "seen" is the event's spelling of "acknowledged"
+        print(f"alert {alert.id}: acknowledged by {one_line(alert.acknowledged_by)}")
+    if not changed:
+        print("the move is acknowledged already")
+
+
+def _acknowledge_newest_move(stores: Stores) -> Sequence[Alert]:
+    from rapid.cli.night.settling import apply_hindsight
+    from rapid.coordination.verdicts.currency import has_final_verdict
+    from rapid.coordination.verdicts.moves import acknowledge_moves
+    from rapid.coordination.verdicts.reader import select_last_exposures
+    from rapid.stores.results.newest import read_latest_summaries
+
+    stored = select_last_exposures(read_latest_summaries(stores.results, stores.camera.name), now=stores.now)
+    for summary in apply_hindsight(
+        stores.results, list(filter(has_final_verdict, stored))[:1], stores.camera, stores.settings
+    ):
+        return acknowledge_moves(stores.results, stores.camera, summary, by=whoami())
+    raise RefusedError("no exposure has a final verdict yet")
 
 
 @alerts_app.command("silence")
@@ -117,7 +146,7 @@ def silence(
         new_silence = SilenceStore(stores.results.engine).add(
             stores.camera.name, silenced_key, duration=silence_duration, by=whoami(), reason=reason, now=stores.now
         )
-        stores.notify("log_changed", **new_silence.to_event())
+        stores.notify("alert_changed", **new_silence.to_event())
     print(_describe_silence(new_silence))
 
 
@@ -154,7 +183,7 @@ def unsilence(
     Example: rapid alerts unsilence 3
     """
     ended_silence = SilenceStore(stores.results.engine).expire(stores.camera.name, number, now=stores.now)
-    stores.notify("log_changed", **ended_silence.to_event())
+    stores.notify("alert_changed", **ended_silence.to_event())
     print(f"silence {ended_silence.id} has ended")
 
 

@@ -1,6 +1,5 @@
 """`rapid campaign`: reprocess whole nights at low priority, and store the results under a new run name."""
 
-from dataclasses import asdict
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated, Any
 
@@ -10,17 +9,6 @@ from rapid.base.text.name_lists import join_first
 from rapid.base.text.plain_text import one_line
 from rapid.base.text.plurals import pluralize
 from rapid.base.text.site_files import read_word_list
-from rapid.board.campaign.records import (
-    find_campaign,
-    find_run_nights,
-    list_campaigns,
-    make_resume_request,
-    read_nights,
-)
-from rapid.board.requests.archive import RequestArchive
-from rapid.board.requests.campaigns import CampaignSelection
-from rapid.board.requests.models import RequestRecord, RequestSpec, RequestState
-from rapid.board.requests.store import record_to_json
 from rapid.cli.exposure_names import resolve_exposures
 from rapid.cli.model_options import add_model_options, select_fields
 from rapid.cli.options import AsJson, CameraName, DataFolderOption, RawsOption, Timeout, WaitOption
@@ -36,11 +24,22 @@ from rapid.cli.request import (
 from rapid.cli.shared_options import CommandGroup
 from rapid.cli.stores import DataStores, LiveStores, Stores
 from rapid.client import RapidClient, make_spec
+from rapid.coordination.campaign.records import (
+    find_campaign,
+    find_run_nights,
+    list_campaigns,
+    make_resume_request,
+    read_nights,
+)
+from rapid.coordination.requests.archive import RequestArchive
+from rapid.coordination.requests.campaigns import CampaignSelection
+from rapid.coordination.requests.models import RequestRecord, RequestSpec, RequestState
+from rapid.coordination.requests.store import record_to_json
 from rapid.definitions.exposure.identifier_parsing import parse_exposures
 from rapid.errors import ConfigurationError
 
 if TYPE_CHECKING:
-    from rapid.board.campaign.missing_results import MissingResultsReport
+    from rapid.coordination.campaign.missing_results import MissingResultsReport
 
 MAX_LINES_SHOWN = 40
 CAMPAIGN_TIMEOUT_S = 7 * 86_400.0
@@ -207,8 +206,8 @@ def report_missing(
 
     Example: rapid campaign missing 20261120 --raws /data/raws
     """
-    from rapid.board.campaign.listings import open_listing
-    from rapid.board.campaign.missing_results import find_missing_results
+    from rapid.coordination.campaign.listings import open_listing
+    from rapid.coordination.campaign.missing_results import find_missing_results
 
     with Stores(camera, data=data, raws=raws) as stores:
         settings, camera_definition, results = stores.settings, stores.camera, stores.results
@@ -251,9 +250,9 @@ def compare(
 
     Example: rapid campaign compare prompt newpsf --html newpsf.html
     """
-    from replay.checking.compare_runs import compare_runs, compare_verdicts
+    from replay.checking.compare_runs import compare_runs, compare_verdicts, describe_changed_grades, serialize_verdicts
     from replay.checking.report import render_html, render_text, serialize_report
-    from replay.checking.tolerances import Tolerance, Tolerances, load_tolerances
+    from replay.checking.tolerances import AllowedDifference, Tolerances, load_tolerances
 
     camera_definition, results = stores.camera, stores.results
     stored_nights = frozenset(results.list_days(camera_definition.name))
@@ -266,30 +265,22 @@ def compare(
     allowed_differences = load_tolerances(tolerances) if tolerances is not None else Tolerances()
     if rtol is not None:
         allowed_differences = allowed_differences.model_copy(
-            update={"default": Tolerance(rel=rtol, abs=1e-6 if rtol else 0.0)}
+            update={"default": AllowedDifference(rel=rtol, abs=1e-6 if rtol else 0.0)}
         )
     report = compare_runs(
         results, camera_definition.name, before=before, after=after, nights=nights, tolerances=allowed_differences
     )
     verdict_pairs = compare_verdicts(results, camera_definition.name, before=before, after=after, nights=nights)
-    # is_same_word says whether both runs gave the exposure the same grade.
-    changed_verdicts = [pair for pair in verdict_pairs if not pair.is_same_word]
+    grades = describe_changed_grades(verdict_pairs, before=before, after=after)
     if html is not None:
-        write_output(html, render_html(report, title=f"{after} compared with {before}"), force=force)
+        write_output(html, render_html(report, title=f"{after} compared with {before}", grades=grades), force=force)
     if as_json:
-        verdict_fields = {
-            "n_verdicts": len(verdict_pairs),
-            "other_verdicts": [asdict(pair) for pair in changed_verdicts],
-        }
-        print_json({"before": before, "after": after, "nights": nights, **verdict_fields, **serialize_report(report)})
+        runs = {"before": before, "after": after, "nights": nights}
+        print_json({**runs, **serialize_verdicts(verdict_pairs), **serialize_report(report)})
     else:
-        print(render_text(report).replace("the replay", f"run {after}", 1))
-        if verdict_pairs:
-            print(
-                f"\nverdicts: the same grade for {len(verdict_pairs) - len(changed_verdicts)} of {pluralize(verdict_pairs, 'exposure')}"
-            )
-        for pair in changed_verdicts:
-            print(f"{pair.exposure_id}\n  {before}: {pair.before}\n  {after}: {pair.after}")
+        print(
+            *grades, *([""] if grades else []), render_text(report).replace("the replay", f"run {after}", 1), sep="\n"
+        )
     if not report.is_good:
         raise typer.Exit(EXIT_NOT_DONE)
 

@@ -92,7 +92,7 @@ def status(cluster: OpenCluster, stores: LiveStores, as_json: AsJson = False) ->
 
 def _format_status(cluster_status: Any, detector_names: dict[int, str]) -> list[str]:
     groups = [
-        (group.name, f"{group.ready}/{group.wanted}", group.updated, group.image) for group in cluster_status.groups
+        (group.name, f"{group.ready}/{group.n_desired}", group.updated, group.image) for group in cluster_status.groups
     ]
     pods = []
     for row in cluster_status.pods:
@@ -145,7 +145,7 @@ def scale(
         )
     cluster.scale(worker_group.name, replicas)
     wait_until_settled(cluster, worker_group.name, timeout_s=timeout)
-    print(f"{worker_group.name}: {worker_group.wanted} -> {replicas}")
+    print(f"{worker_group.name}: {worker_group.n_desired} -> {replicas}")
 
 
 @cluster_app.command()
@@ -164,7 +164,7 @@ def restart(
     restart_group(
         cluster, worker_group.name, restarted_at=datetime.now(UTC).isoformat(timespec="seconds"), timeout_s=timeout
     )
-    print(f"{worker_group.name}: {worker_group.wanted} pods restarted")
+    print(f"{worker_group.name}: {worker_group.n_desired} pods restarted")
 
 
 @cluster_app.command()
@@ -218,7 +218,7 @@ def rollout(
     workers follow; otherwise the update is rolled back. For workers that are not pinned to detectors, it is enough that
     the first pod becomes ready.
     """
-    from rapid.board.health.reports import announce_rollout
+    from rapid.coordination.health.reports import announce_rollout
     from rapid.system.cluster.rollout import choose_canary, observe_exposures, recent_exposures, roll_out
 
     if not image.strip() or any(character.isspace() for character in image):

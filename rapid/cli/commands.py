@@ -13,7 +13,6 @@ import typer
 from typer.core import TyperGroup
 
 from rapid.cli.config_option import OPTION, move_option_first
-from rapid.cli.former_spellings import add_former_spellings
 from rapid.cli.placeholders import use_plain_placeholders
 from rapid.cli.repeated_options import STRICT_COMMANDS, refuse_repeated_options
 from rapid.cli.shared_options import add_shared_options
@@ -43,6 +42,7 @@ COMMANDS = {
         "Report on nights and targets; collect the files worth keeping.", "rapid.cli.night.command:night_app"
     ),
     "focus": CommandEntry("Advise where to set the focuser.", "rapid.cli.focus:focus"),
+    "export": CommandEntry("Write the calibrated image of an exposure as one FITS file.", "rapid.cli.export:export"),
     "baselines": CommandEntry(
         "Show what the verdict has learned; forget a part of it.", "rapid.cli.baselines:baselines_app"
     ),
@@ -68,6 +68,7 @@ COMMANDS = {
     "cleanup": CommandEntry(
         "Show or delete expired pictures, star lists and calibs.", "rapid.cli.cleanup.command:cleanup"
     ),
+    "migrate": CommandEntry("Migrate the results store of an older version.", "rapid.cli.migrate:migrate"),
     "acl": CommandEntry("Print an ACL file for Redis or Valkey.", "rapid.cli.acl:acl"),
     "warm-up": CommandEntry("Compile all numba kernels before the first use.", "rapid.cli.warm_up:warm_up"),
     "cluster": CommandEntry("Manage the roles as pods on Kubernetes.", "rapid.cli.cluster:cluster_app"),
@@ -75,7 +76,7 @@ COMMANDS = {
     "worker": CommandEntry("Run a worker: process jobs.", "rapid.cli.roles:worker"),
     "gather": CommandEntry("Run a gather: combine CCD results into verdicts.", "rapid.cli.roles:gather"),
     "display": CommandEntry("Run the display: the web pages.", "rapid.cli.roles:display"),
-    "publish": CommandEntry("Publish results to RubinTV, ConsDB and others.", "rapid.cli.publish.command:publish"),
+    "publish": CommandEntry("Publish results to RubinTV, ConsDB and others.", "rapid.cli.publish:publish"),
     "ingest": CommandEntry("Ingest raws into a Butler repository.", "rapid.cli.ingest:ingest"),
 }
 
@@ -85,9 +86,9 @@ SHOWS_ALL_COMMANDS = "rapid.shows_all_commands"
 SECTIONS = {
     "Everyday commands": ("up", "judge", "status", "night", "alerts", "config", "demo"),
     "Telescope and camera": ("focus", "camera", "baselines"),
-    "Calibration": ("calib", "exclude", "catalogue", "template"),
+    "Calibration": ("calib", "export", "exclude", "catalogue", "template"),
     "Processing": ("process", "request", "campaign", "import", "control", "jobs", "pipeline", "patterns", "visit"),
-    "Operations": ("cleanup", "cluster", "sinks", "replay", "acl", "warm-up"),
+    "Operations": ("cleanup", "cluster", "migrate", "sinks", "replay", "acl", "warm-up"),
     "Roles": ("head", "worker", "gather", "display", "publish", "ingest"),
 }
 """The commands under each heading of `rapid --help-all`. A role is a long-running process with one task."""
@@ -95,10 +96,6 @@ SECTIONS = {
 
 class FullSummaryGroup(TyperGroup):
     """A group whose help lists the whole first sentence of each command. Click would truncate it."""
-
-    def __init__(self, **kwargs: Any) -> None:
-        super().__init__(**kwargs)
-        add_former_spellings(self, self.name or "")
 
     def get_summary(self, name: str) -> str:
         """Return the first sentence of a command's help."""
@@ -113,7 +110,7 @@ class FullSummaryGroup(TyperGroup):
                 formatter.write_dl([(name.ljust(width), self.get_summary(name)) for name in names])
 
     def list_sections(self, ctx: Any) -> dict[str, list[str]]:
-        """Return the names of the commands under each heading. Former spellings are hidden."""
+        """Return the names of the commands under each heading."""
         del ctx
         return {"Commands": [name for name, command in self.commands.items() if not command.hidden]}
 
@@ -127,12 +124,6 @@ def add_command(app: typer.Typer, name: str) -> None:
         app.command(name)(add_shared_options(command))
 
 
-def add_replay_commands(app: typer.Typer) -> None:
-    """Add ``replay`` and ``demo`` to another program's Typer app. ``replay.cli.register`` is an alias of this."""
-    for name in ("replay", "demo"):
-        add_command(app, name)
-
-
 class LazyCommands(UserDict[str, Any]):
     """The commands of `rapid` by name. One that is None is imported when it is looked up, but not when names are listed."""
 
@@ -141,8 +132,6 @@ class LazyCommands(UserDict[str, Any]):
             parent = typer.Typer(rich_markup_mode=None)
             add_command(parent, name)
             command = self.data[name] = typer.main.get_group(parent).commands[name]
-            if not isinstance(command, FullSummaryGroup):
-                add_former_spellings(command, name)
             use_plain_placeholders(command)
             if name in STRICT_COMMANDS:
                 refuse_repeated_options(command)

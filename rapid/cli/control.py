@@ -27,7 +27,7 @@ from rapid.definitions.pipeline.store import default_pipeline_registry
 from rapid.errors import ConfigurationError, RefusedError
 
 if TYPE_CHECKING:
-    from rapid.board.control.store import ControlStore
+    from rapid.coordination.control.store import ControlStore
 
 MAX_FILE_BYTES = 1024 * 1024
 EXIT_REFUSED = 3
@@ -51,7 +51,7 @@ control_app = CommandGroup(
 
 
 def _open_control_store(stores: Stores) -> "ControlStore":
-    from rapid.board.control.store import ControlStore
+    from rapid.coordination.control.store import ControlStore
 
     return ControlStore(stores.job_queue.connection, stores.camera, default_pipeline_registry())
 
@@ -145,7 +145,7 @@ def _parse_exposure_ids(path: str, text: str, stores: Stores) -> list[int]:
 
 
 def _read_file(path: Path) -> dict[str, Any]:
-    from rapid.board.control.models import ControlState
+    from rapid.coordination.control.models import ControlState
 
     document = read_yaml(path, model=ControlState, max_bytes=MAX_FILE_BYTES)
     if not isinstance(document, dict):
@@ -202,8 +202,8 @@ def set_(
 
     The exit status is 1 if the change is invalid, and 3 if it is valid but not possible now. Nothing changes in either case.
     """
-    from rapid.board.control.models import ControlState
-    from rapid.board.control.rules import as_patch, merge
+    from rapid.coordination.control.models import ControlState
+    from rapid.coordination.control.rules import as_patch, merge
 
     values, id_changes = parse_assignments(assignments or [], stores)
     if file is None and not (values or id_changes):
@@ -227,7 +227,7 @@ def set_(
 def _apply_change(
     store: Any, patch: dict[str, Any], id_changes: dict[str, list[int]], *, reason: str, if_version: int | None
 ) -> Any:
-    from rapid.board.control.store import VersionChangedError
+    from rapid.coordination.control.store import VersionChangedError
 
     change = partial(store.change, by=whoami(), door="cli", reason=reason)
     if not id_changes:

@@ -11,6 +11,7 @@ from rapid.cli.output import print_result
 from rapid.cli.stores import DataStores
 
 if TYPE_CHECKING:
+    from payloads.focus.surface_models import FocusSurface
     from rapid.stores.results.focus import FocusAdvice, LearnedTerm
 
 
@@ -25,17 +26,34 @@ def focus(
     ] = None,
     as_json: AsJson = False,
 ) -> None:
-    """Advise where to set the focuser, in its own unit. This command moves nothing.
+    """Advise where to set the focuser, in its own unit, and give the tilt of the focal plane. This command moves nothing.
 
     Example: rapid focus --filter R --json
     """
+    from rapid.coordination.verdicts.moves import mark_acknowledged
     from rapid.stores.results.focus import FocusStore
 
     if temperature is not None and not -100.0 <= temperature <= 100.0:
         raise typer.BadParameter("give degrees Celsius, from -100 to 100", param_hint="--temperature")
     store = FocusStore(stores.results, stores.camera)
-    advice = store.advise(physical_filter=physical_filter, temperature_c=temperature)
+    state = store.read_state()
+    surface = store.read_newest_surface(state)
+    if stores.camera.has_hexapod and surface is not None:  # Its verdicts advise the moves.
+        print_result({"surface": surface}, "\n".join(_format_surface(surface)), as_json=as_json)
+        return
+
+    advice = store.advise(state, physical_filter=physical_filter, temperature_c=temperature)
+    advice = mark_acknowledged(advice, stores.results, stores.camera.name).model_copy(update={"surface": surface})
     print_result(advice, "\n".join(map(one_line, _format_lines(advice))), as_json=as_json)
+
+
+def _format_surface(surface: "FocusSurface") -> Iterator[str]:
+    from payloads.focus.tilt import format_with_error
+
+    yield f"From the sweep of {surface.exposures[0]} to {surface.exposures[-1]}: {surface.note}"
+    yield "Best focus relative to the middle of the field:"
+    for part in surface.parts:
+        yield f"{part.name}: {format_with_error(part.offset, part.error)} {surface.unit}"
 
 
 def _format_lines(advice: "FocusAdvice") -> Iterator[str]:
@@ -49,6 +67,8 @@ def _format_lines(advice: "FocusAdvice") -> Iterator[str]:
     for name, offset in advice.filter_offsets.items():
         filters = f"{name or 'no filter'} from {advice.reference_filter or 'no filter'}"
         yield f"Offset of {filters}: {_format_term(offset, advice.unit)}."
+    if advice.surface:
+        yield from _format_surface(advice.surface)
 
 
 def _format_term(term: "LearnedTerm", unit: str) -> str:

@@ -22,8 +22,8 @@ def failed(
     limit: Annotated[int, typer.Option(min=1, help="Maximum number of rows.")] = 50,
 ) -> None:
     """List failed jobs, jobs that will be retried, and faulty processes."""
-    from rapid.board.health.findings import FindingKind
-    from rapid.board.health.reader import read_findings
+    from rapid.coordination.health.findings import FindingKind
+    from rapid.coordination.health.reader import read_findings
     from rapid.job_queue.redo import list_delayed_jobs
 
     jobs = job_queue.dead_letters(limit)

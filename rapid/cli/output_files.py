@@ -27,7 +27,7 @@ _UNSTAMPED_REPORT = re.compile(
     rb'\s*<!doctype html>.{,200}<title>[^<]*(?:night report|nights)[^<]*</title>\n<link rel="icon" href="data:,">\n<style>',
     re.DOTALL,
 )
-"""The start of a night report of version 0.3.0, which has no checksum."""
+"""The start of a night report without a checksum."""
 
 
 def is_own_output(path: Path, pattern: bytes | None = None) -> bool:

@@ -4,8 +4,8 @@ from collections.abc import Sequence
 from functools import cache
 from pathlib import Path
 
-from rapid.board.campaign.listings import open_listing
 from rapid.cli.stores import Stores
+from rapid.coordination.campaign.listings import open_listing
 from rapid.definitions.exposure.ids import exposure_id_to_day_obs
 from rapid.errors import NotFoundError
 from rapid.outside.arrival.listing import ExposureRaws

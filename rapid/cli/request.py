@@ -10,10 +10,6 @@ import typer
 
 from rapid.base.text.plain_text import one_line
 from rapid.base.text.plurals import pluralize
-from rapid.board.requests.models import RequestRecord, RequestSpec, RequestState, request_schema
-from rapid.board.requests.reading import read_json
-from rapid.board.requests.selection import Selection
-from rapid.board.requests.time_span import LAST_HALF_HOUR
 from rapid.cli.exposure_names import resolve_exposure, resolve_exposures
 from rapid.cli.model_options import add_model_options, select_fields
 from rapid.cli.options import AsJson, Timeout, WaitOption
@@ -21,6 +17,10 @@ from rapid.cli.output import print_json, print_note, print_result
 from rapid.cli.shared_options import CommandGroup
 from rapid.cli.stores import LiveStores
 from rapid.client import RapidClient, explain_timeout, make_spec, wait_for_record
+from rapid.coordination.requests.models import RequestRecord, RequestSpec, RequestState, request_schema
+from rapid.coordination.requests.reading import read_json
+from rapid.coordination.requests.selection import Selection
+from rapid.coordination.requests.time_span import LAST_HALF_HOUR
 from rapid.errors import BadRequestError
 
 EXIT_NOT_DONE = 1
@@ -300,6 +300,8 @@ def _format_details(record: RequestRecord) -> str:
         lines.append(
             f"  best focus {best_focus_text}, from {pluralize(int(focus['n_points'] or 0), 'exposure')}{caveat}"
         )
+    if result.focus_surface:
+        lines.append(f"  {result.focus_surface.note}")
     if report := result.analysis:
         lines.append(f"  {one_line(report.text)}")
         formatted_numbers = {

@@ -68,6 +68,8 @@ def name_stacks(lights: Lights) -> dict[StackKey, str]:
         if len(fields[key.target]) > 1:
             name += f"_field{fields[key.target][key.field]}"
         name += "/" + (_name_folder(exposures[0].physical_filter or "") or "no_filter")
+        if key.unnamed_filter:
+            name += f"_{key.unnamed_filter + 1}"
         if key.geometry and len(geometries[key.target, key.field, key.physical_filter]) > 1:
             name += f"_{_name_folder(key.geometry)}"
 

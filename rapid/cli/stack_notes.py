@@ -22,6 +22,8 @@ def describe_stacks(plan: StackPlan, lights: Lights, folders: Mapping[StackKey, 
     n_for_focus = sum(exposure.is_for_focus for exposures in plan.stacks.values() for exposure in exposures)
     if n_for_focus:
         yield f"the lights leave out {pluralize(n_for_focus, 'exposure')} of focus sweeps"
+    if n_snapshots := sum(exposure.is_snapshot for exposures in plan.stacks.values() for exposure in exposures):
+        yield f"the lights leave out {pluralize(n_snapshots, 'snapshot')}"
 
 
 def _describe_fainter(plan: StackPlan, exposures: Sequence[GradedExposure], folder: str) -> Iterator[str]:

@@ -72,7 +72,7 @@ def build(
     from payloads.difference.build import build_templates
     from payloads.difference.inputs import find_inputs
     from payloads.difference.store import make_store
-    from rapid.board.requests.reading import read_spec
+    from rapid.coordination.requests.reading import read_spec
     from rapid.stores.products.store import open_products
 
     stores = Stores(camera, data=data, templates=templates)

@@ -11,10 +11,10 @@ from pydantic import ValidationError
 from rapid.base.text.pasted_text import decode
 from rapid.base.text.site_files import parse_json, read_json
 from rapid.base.text.validation_errors import locate_first_error
-from rapid.board.next_visit.models import NextVisit, extract_messages
 from rapid.cli.output import print_json
 from rapid.cli.shared_options import CommandGroup
 from rapid.cli.stores import LiveStores
+from rapid.coordination.next_visit.models import NextVisit, extract_messages
 from rapid.definitions.camera.names import canonical_name
 from rapid.errors import ConfigurationError
 from rapid.system.visits import announce_visits, cancel_visit, read_visits

@@ -22,15 +22,23 @@ from pydantic import BaseModel
 
 from payloads.verdict.verdict import ExposureVerdict
 from rapid.base.text.json_text import replace_numpy_values
-from rapid.board.requests.answers import AmpTest, AnalysisAnswer, CalibAnswer, ExposureAnswer, RedoAnswer, RequestAnswer
-from rapid.board.requests.commands import RequestCommands
-from rapid.board.requests.message import read_range
-from rapid.board.requests.models import RequestChange, RequestRecord, RequestSpec, RequestState
-from rapid.board.requests.reading import read_spec
-from rapid.board.requests.selection import KINDS
-from rapid.board.requests.store import AsyncRequestQueue, RequestQueue
-from rapid.board.requests.time_span import LAST_HALF_HOUR
+from rapid.client.errors import NoAnswerError
 from rapid.client.verdicts import find_verdict, identify_files
+from rapid.coordination.requests.answers import (
+    AmpTest,
+    AnalysisAnswer,
+    CalibAnswer,
+    ExposureAnswer,
+    RedoAnswer,
+    RequestAnswer,
+)
+from rapid.coordination.requests.commands import RequestCommands
+from rapid.coordination.requests.message import read_range
+from rapid.coordination.requests.models import RequestChange, RequestRecord, RequestSpec, RequestState
+from rapid.coordination.requests.reading import read_spec
+from rapid.coordination.requests.selection import KINDS
+from rapid.coordination.requests.store import AsyncRequestQueue, RequestQueue
+from rapid.coordination.requests.time_span import LAST_HALF_HOUR
 from rapid.errors import BadRequestError, NotFoundError, RapidError
 from rapid.job_queue.connection import AsyncConnection, BlockingConnection
 from rapid.job_queue.marked_positions import MarkedPosition, wait_for_position
@@ -90,12 +98,6 @@ class RequestNotDoneError(RapidError):
             field=error.field if error else None,
             reason=error.code if error else None,
         )
-
-
-class NoAnswerError(RapidError, TimeoutError):
-    """A request did not end within the time limit; it continues."""
-
-    code = "no_answer_yet"
 
 
 def make_spec(
@@ -338,11 +340,12 @@ class _Client:
 
         A given exposure may be of any age. One that is retaken under the same id does not count as the next one. A
         provisional verdict, for which CCDs are still missing, is returned only at the timeout, which None removes.
+        Its field ``current`` has what counts now.
 
         Raises
         ------
         NoAnswerError
-            Raised, as a `TimeoutError`, if there is none in time.
+            Raised, as a `TimeoutError`, if there is none in time, or if no head answers.
         """
         timeout_s = math.inf if timeout_s is None else timeout_s
         exposure = _read_exposure(exposure_id)
@@ -371,8 +374,6 @@ class _Client:
         if position is None:
             raise NoAnswerError(f"no position was marked within {timeout_s:g} s", exposure_id=exposure_id)
         return position
-
-    next_place = next_position  # the former name
 
     def _make_spec(self, fields: Mapping[str, Any]) -> RedisOperation[RequestSpec]:
         exposures = yield from identify_files(self._request_commands, fields.get("exposures"), by=self._author)

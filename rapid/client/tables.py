@@ -12,6 +12,7 @@ Tables are astropy tables with units; missing values are masked, never 0. `as_fr
 import json
 import urllib.parse
 from collections.abc import Iterable, Mapping
+from datetime import datetime
 from typing import Any
 
 from astropy.table import Table
@@ -20,8 +21,10 @@ from payloads.tables import as_frame as as_frame
 from payloads.tables import make_table as make_table
 from payloads.tables import table_of_rows, with_units
 from rapid.base.http.http_client import HttpResponse, open_url
+from rapid.base.runtime.iterables import group_by
 from rapid.base.runtime.mappings import drop_none
-from rapid.base.text.plain_text import strip_credentials
+from rapid.base.text.plain_text import collapse_whitespace, strip_credentials
+from rapid.definitions.exposure.times import tai_to_utc
 from rapid.definitions.metrics import MetricTable
 from rapid.errors import ConfigurationError, NotFoundError, RapidError, StoreError
 
@@ -108,12 +111,16 @@ class RapidData:
     def night(self, day_obs: int) -> Table:
         """Return a night's exposures, oldest first, with their metadata and all metrics, with units.
 
-        An unknown night is a table without rows.
+        As in the night's CSV, ``grade`` is the grade that counts, ``verdict`` the computed one, and ``begin_utc`` the
+        start in UTC. ``flag`` and ``comments`` are the observers', and ``reason`` is that of the grade that counts. An unknown night is a table without rows.
         """
-        night = self.get(f"/api/nights/{day_obs}")
-        if night.get("is_renewing"):  # The display of an earlier version knows neither this field nor the parameter.
-            night = self.get(f"/api/nights/{day_obs}", wait="true")
-        rows = [_flatten_row(row) for row in reversed(night["exposures"])]
+        night = self.get(f"/api/nights/{day_obs}", wait="true")
+        entries = self.get(f"/api/log/{day_obs}")["entries"] if night["exposures"] else []
+        comments = group_by((entry for entry in entries if entry["text"]), lambda entry: entry["exposure_id"])
+        rows = [
+            _flatten_row(row) | {"comments": " | ".join(map(_format_comment, comments.get(row["exposure_id"], ())))}
+            for row in reversed(night["exposures"])
+        ]
         return self._make_table(
             rows, first_columns=("exposure_id", "seq_num", "image_type", "physical_filter", "begin", "state")
         )
@@ -179,15 +186,18 @@ class RapidData:
             rows, first_columns=("id", "exposure_id", "seq_num", "created_at", "author", "flag", "text")
         )
 
-    def trend(self, metric: str, detector: int | str, *, amp: str | None = None, **where: Any) -> Table:
+    def trend(self, metric: str, detector: int | str | None = None, *, amp: str | None = None, **where: Any) -> Table:
         """Return a metric of a detector's amplifiers over months, with one row for each exposure and amplifier.
 
         Parameters
         ----------
+        detector
+            None for a metric of whole exposures of the sky.
         **where
             Filters on the series: ``image_type``, ``condition`` (such as filter or exposure time), ``pipeline``,
             ``first_day``, ``last_day``.
         """
+        where = {"image_type": "science"} | where if detector is None else where
         trend = self.get("/api/trends/series", metric=metric, detector=detector, amp=amp, **where)
         rows = [
             {
@@ -196,7 +206,7 @@ class RapidData:
                 "image_type": series["key"]["image_type"],
                 "condition": series["key"]["condition"],
                 "amp": name,
-                metric: values[index],
+                trend["metric"]: values[index],
             }
             for series in trend["series"]
             for name, values in series["amps"].items()
@@ -214,6 +224,10 @@ class RapidData:
         return table_of_rows(rows, first_columns, self._units)
 
 
+def _format_comment(entry: Mapping[str, Any]) -> str:
+    return f"{entry['author']}: {collapse_whitespace(entry['text'])}"
+
+
 def _flatten_row(row: Mapping[str, Any]) -> dict[str, Any]:
     """Flatten a row, so that metrics and timings become columns, and lists of detectors become strings."""
     flat: dict[str, Any] = {}
@@ -224,7 +238,15 @@ def _flatten_row(row: Mapping[str, Any]) -> dict[str, Any]:
             flat |= {f"took_{key}": seconds for key, seconds in value.items()}
         elif name in {"missing", "excluded"}:
             flat[f"{name}_detectors"] = " ".join(detector["name"] for detector in value)
-        else:
+        elif name == "begin":
+            flat |= {
+                name: value,
+                "begin_utc": value and f"{tai_to_utc(datetime.fromisoformat(value)):%Y-%m-%dT%H:%M:%S.%f}",
+            }
+        elif name == "current":
+            flat |= {"grade": value["headline"]["mark"], "verdict": row["headline"]["mark"], "override": value["note"]}
+            flat |= {"flag": value["flag"], "reason": value["headline"]["reason"]}
+        elif name != "target_keys":
             flat[name] = value
     return flat
 

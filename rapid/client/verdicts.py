@@ -1,4 +1,4 @@
-"""Find the night's verdict on an exposure: in the results store, through the head, or else by waiting for its event."""
+"""Ask the head for the night's verdict on an exposure. Events only say when to ask again."""
 
 import os
 import re
@@ -8,16 +8,20 @@ from collections.abc import Iterable, Mapping
 from typing import Any
 
 from payloads.verdict.verdict import ExposureVerdict
-from rapid.board.requests.commands import RequestCommands
-from rapid.board.requests.models import RequestSpec, RequestState
-from rapid.board.requests.selection import Selection
+from rapid.client.errors import NoAnswerError
+from rapid.coordination.requests.commands import RequestCommands
+from rapid.coordination.requests.models import RequestSpec, RequestState
+from rapid.coordination.requests.selection import Selection
 from rapid.definitions.exposure.naming import RAW_ENDING
 from rapid.errors import BadRequestError
-from rapid.job_queue.redis_operation import Command, RedisOperation, read_newest_id
-from rapid.job_queue.verdicts import wait_for_verdict
+from rapid.job_queue.redis_operation import RedisOperation, read_newest_id
+from rapid.job_queue.verdicts import wait_for_judged_exposure
 
 LOOK_UP_TIMEOUT_S = 10.0
-"""Time allowed for the head's answer. Without a head, only the verdicts among the recent events are found."""
+"""Time after which a question that no head has answered is asked again."""
+
+MIN_LOOK_UP_S = 1.0
+"""Time that the head has for its answer, however short the caller's timeout is."""
 
 FILE_TIMEOUT_S = 60.0
 """Time allowed for a file that a request names to be found and judged."""
@@ -26,24 +30,36 @@ FILE_TIMEOUT_S = 60.0
 def find_verdict(
     commands: RequestCommands, exposure: int | str | None, *, by: str, timeout_s: float
 ) -> RedisOperation[ExposureVerdict | None]:
-    """Return the verdict on an exposure that is given by its id or its file, or on the next one; None after the timeout."""
+    """Return the verdict on an exposure that is given by its id or its file, or on the next one; None after the timeout.
+
+    Raises
+    ------
+    NoAnswerError
+        Raised if no head answers in time.
+    """
+    deadline_s, events = time.monotonic() + timeout_s, f"{commands.prefix}events"
     if exposure is None:
-        return (yield from wait_for_verdict(commands.prefix, None, timeout_s=timeout_s))
-
-    deadline_s = time.monotonic() + timeout_s
-    while True:
-        after_id = yield from read_newest_id(f"{commands.prefix}events")
-        stored = yield from _look_up(commands, exposure, by=by)
-        if stored and not stored.is_provisional:
-            return stored
-
-        remaining_s = max(deadline_s - time.monotonic(), 0.0)
-        exposure = stored.exposure_id if stored else exposure
-        if isinstance(exposure, int):
-            return (yield from wait_for_verdict(commands.prefix, exposure, timeout_s=remaining_s)) or stored
-        # The file is not known yet. It may be that of the next exposure.
-        if (yield from wait_for_verdict(commands.prefix, None, timeout_s=remaining_s, after_id=after_id)) is None:
+        after_id = yield from read_newest_id(events)
+        exposure = yield from wait_for_judged_exposure(commands.prefix, None, after_id=after_id, timeout_s=timeout_s)
+        if exposure is None:
             return None
+
+    while True:
+        after_id = yield from read_newest_id(events)
+        verdict = yield from _look_up(commands, exposure, by=by, deadline_s=deadline_s)
+        if verdict and not verdict.is_provisional:
+            return verdict
+
+        exposure = verdict.exposure_id if verdict else exposure
+        awaited_id = (
+            exposure if isinstance(exposure, int) else None
+        )  # An unknown file may be that of the next exposure.
+        remaining_s = max(deadline_s - time.monotonic(), 0.0)
+        if not (
+            yield from wait_for_judged_exposure(commands.prefix, awaited_id, after_id=after_id, timeout_s=remaining_s)
+        ):
+            # What counts may have changed during the wait.
+            return (yield from _look_up(commands, exposure, by=by, deadline_s=deadline_s)) if verdict else None
 
 
 def identify_files(commands: RequestCommands, exposures: Any, *, by: str) -> RedisOperation[Any]:
@@ -61,18 +77,18 @@ def identify_files(commands: RequestCommands, exposures: Any, *, by: str) -> Red
     return identified if is_list else identified[0]
 
 
-def _look_up(commands: RequestCommands, exposure: int | str, *, by: str) -> RedisOperation[ExposureVerdict | None]:
-    has_inbox = yield Command(("EXISTS", commands.inbox))
-    if not has_inbox:
-        return None
-
-    spec = RequestSpec(
-        select=Selection(verdict=str(exposure)), deadline_s=LOOK_UP_TIMEOUT_S, client_key=f"auto-{uuid.uuid4().hex}"
-    )
-    ticket = yield from RequestCommands.post(commands, spec, by=by)
-    record = yield from RequestCommands.wait(commands, ticket, timeout_s=LOOK_UP_TIMEOUT_S)
-    if record is None:
-        return None
+def _look_up(
+    commands: RequestCommands, exposure: int | str, *, by: str, deadline_s: float
+) -> RedisOperation[ExposureVerdict | None]:
+    deadline_s, record = max(deadline_s, time.monotonic() + MIN_LOOK_UP_S), None
+    while record is None:
+        if (remaining_s := deadline_s - time.monotonic()) <= 0:
+            raise NoAnswerError("no head has answered, so the current verdict is not known", exposure_id=exposure)
+        spec = RequestSpec(
+            select=Selection(verdict=str(exposure)), deadline_s=LOOK_UP_TIMEOUT_S, client_key=f"auto-{uuid.uuid4().hex}"
+        )
+        ticket = yield from RequestCommands.post(commands, spec, by=by)
+        record = yield from RequestCommands.wait(commands, ticket, timeout_s=min(remaining_s, LOOK_UP_TIMEOUT_S))
     if record.state is RequestState.FAILED and record.error and record.error.code == "refused":
         raise BadRequestError("exposure_id", record.error.message)  # The name fits several exposures.
     return record.answer.verdict if record.answer else None

@@ -33,12 +33,7 @@ class Standing(StrEnum):
     """It disagrees with its rival, but is more likely right. It is used unless the sky contradicts it."""
 
     DECIDED = "decided"
-    """A person has set its state, or in version 0.6.0 the sky."""
-
-    @property
-    def awaits_sky(self) -> bool:
-        """Whether it disagrees with its rival, so that images of the sky compare them."""
-        return self in {Standing.UNCONFIRMED, Standing.PROVISIONAL}
+    """A person has set its state. Stored decisions of this kind may also be those of the sky."""
 
     def describe(self, state: str) -> str:
         """Return the word for people on a calib with this standing and a stored state."""

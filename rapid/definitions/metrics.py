@@ -15,7 +15,7 @@ from pathlib import Path
 from types import MappingProxyType
 from typing import Literal
 
-from pydantic import AliasChoices, Field
+from pydantic import Field
 
 from rapid.base.runtime.plugins import definition_folders
 from rapid.base.text.known_names import find_misspelled
@@ -39,6 +39,7 @@ _TEXT_METRICS = {
     "verify_cause",
     "verify_action",
     "calib_change",
+    "focus_tilt_effect",
 }
 _UNIT_SYMBOLS = {
     "arcsec": "″", "electron": "e⁻", "adu": "ADU", "um": "µm", "pix": "px", "deg_C": "°C", "Mbyte": "MB", "byte": "B", " / ": "/"
@@ -53,7 +54,6 @@ class DisplayTile(FrozenModel):
     title: str = ""
     is_secondary: bool = Field(
         default=False,
-        validation_alias=AliasChoices("is_secondary", "is_note"),
         description="Show the metric in small type below the main number of the tile.",
     )
     is_optional: bool = Field(default=False, description="Show the tile only in nights with a measured value.")
@@ -134,10 +134,6 @@ class MetricTable(FrozenModel):
         for name, metric in other.metrics.items():
             metrics[name] = metrics[name].updated_with(metric) if name in metrics else metric
         return MetricTable(units=self.units | other.units, metrics=metrics)
-
-    def with_more(self, other: "MetricTable") -> "MetricTable":
-        """Call `updated_with`, by its former name."""
-        return self.updated_with(other)
 
     def describe(self, name: str) -> MetricDescription:
         """Return the description of a metric, from its entry and from its name."""
@@ -261,7 +257,7 @@ def load_metrics(*folders: Path) -> MetricTable:
         if not folder.is_dir():
             raise ConfigurationError(PATH_VARIABLE, f"{folder} is not a folder")
         for file in list_yaml_files(folder):
-            site_table = read_model(file, MetricTable, field=PATH_VARIABLE)
+            site_table = read_model(file, MetricTable, kind="metrics", field=PATH_VARIABLE)
             _check_units(file, site_table)
             for name in site_table.metrics:
                 if suggestion := find_misspelled(name, table.metrics):
@@ -314,6 +310,18 @@ def metric_catalogue() -> Mapping[str, MetricDescription]:
     return _load_catalogue(os.environ.get(PATH_VARIABLE, ""))
 
 
+def is_described(name: str) -> bool:
+    """Return whether a metric, or the one of which it is a statistic, is in the table of this installation.
+
+    Examples
+    --------
+    >>> is_described("psf_e_median"), is_described("z11_um"), is_described("hfr")
+    (True, True, False)
+    """
+    variants = (name, split_metric_name(name)[0])
+    return any(fnmatchcase(variant, listed_name) for listed_name in metric_catalogue() for variant in variants)
+
+
 def check_metric(name: str) -> str:
     """Return a metric name, which may have the wildcards * and ?, unless it is a misspelling of a listed metric.
 
@@ -335,9 +343,7 @@ def check_metric(name: str) -> str:
     prefix = re.split(r"[*?\[]", name)[0]
     catalogue, suggestion = metric_catalogue(), None
     if prefix == name:
-        name_variants = [name, split_metric_name(name)[0]]
-        is_known = any(fnmatchcase(variant, listed_name) for listed_name in catalogue for variant in name_variants)
-        for variant in () if is_known else name_variants:
+        for variant in () if is_described(name) else (name, split_metric_name(name)[0]):
             if correct_name := find_misspelled(variant, catalogue):
                 suggestion = name.replace(variant, correct_name) if variant in name else correct_name
                 break

@@ -85,7 +85,7 @@ metrics:
     title: Ellipticity
     unit: ""
     decimals: 3
-    description: "Absolute value of the stars' ellipticity."
+    description: "Absolute value of the stars' ellipticity; if it is uneven over the CCD, the median of nine regions."
     column: true
     range: [0, 0.2]
     tile: {id: ellipticity, needs: stars}
@@ -124,6 +124,19 @@ metrics:
     rubintv: {image_quality: {name: Best focus (mm), digits: 5}, wavefront: {name: Best focus (mm), digits: 5}}
   best_focus_position: {title: Best focuser position, decimals: 0, description: "Best focus in the unit of the focuser."}
   focuser_unit: {title: Unit of the focuser, description: "Steps or µm, as in the camera's definition."}
+  focus_tilt_x: {title: Tilt along x, unit: "", of_exposure: true, description: "Change of best focus per mm along the focal plane's x axis, in `focus_surface_unit`."}
+  focus_tilt_x_error: {title: Error of the tilt along x, unit: "", of_exposure: true, description: "Uncertainty of that tilt."}
+  focus_tilt_y: {title: Tilt along y, unit: "", of_exposure: true, description: "Change of best focus per mm along the focal plane's y axis, in `focus_surface_unit`."}
+  focus_tilt_y_error: {title: Error of the tilt along y, unit: "", of_exposure: true, description: "Uncertainty of that tilt."}
+  focus_tilt_span: {title: Tilt from edge to edge, unit: "", decimals: 1, of_exposure: true, description: "Difference of best focus that the tilt makes across the field, in `focus_surface_unit`."}
+  focus_tilt_span_error: {title: Error of the tilt from edge to edge, unit: "", decimals: 1, of_exposure: true, description: "Uncertainty of that difference."}
+  focus_tilt_effect: {title: Effect of the tilt, of_exposure: true, description: "Whether the tilt `matters` beside the depth of focus, is `negligible`, or is too `uncertain` to tell."}
+  focus_curvature: {title: Field curvature, unit: "", decimals: 4, of_exposure: true, description: "Change of best focus per mm² of the squared distance from the middle of the field, in `focus_surface_unit`."}
+  focus_curvature_error: {title: Error of the field curvature, unit: "", decimals: 4, of_exposure: true, description: "Uncertainty of the curvature."}
+  focus_curvature_span: {title: Curvature in the corners, unit: "", decimals: 1, of_exposure: true, description: "Best focus in the corners minus that in the middle, from the curvature alone, in `focus_surface_unit`."}
+  focus_depth: {title: Depth of focus, unit: "", decimals: 1, of_exposure: true, description: "Defocus that widens the stars by a factor of √2, in `focus_surface_unit`."}
+  focus_surface_unit: {title: Unit of the surface of best focus, of_exposure: true, description: "Steps, or µm for a focuser or hexapod that moves in mm."}
+  focus_surface_note: {title: Surface of best focus, of_exposure: true, description: "The tilt and the curvature in words."}
   best_focus_error_mm:
     description: "Uncertainty of the best focus position."
     decimals: 3
@@ -219,13 +232,13 @@ metrics:
   dark_current_e_per_s: {title: Dark current, decimals: 3, tile: {id: dark_current, page: calibration, needs: a dark}, rubintv: {calibration: {name: Dark current (e/s), digits: 3}}, description: "Mean signal of a dark divided by its dark time."}
   n_hot_px: {title: Hot pixels, tile: {id: hot, page: calibration, needs: a dark}, description: "Number of pixels in a dark that are far above the others."}
   flat_scatter: {title: Excess pixel scatter of a flat, decimals: 4, description: "Scatter of a flat's pixels beyond its noise, as a fraction of its level."}
-  bias_mean_pull_max: {title: "Significance of the bias level, worst amplifier", decimals: 1, description: "Mean of a bias divided by its standard error, for the worst amplifier."}
+  bias_mean_pull_max: {title: "Significance of the bias residual, worst amplifier", decimals: 1, description: "Mean of a bias divided by its standard error, for the worst amplifier."}
   amp_median_scatter: {title: Relative level scatter of amplifiers, decimals: 4, description: "Scatter of the amplifiers' median levels, as a fraction of their mean."}
   n_saturated: {title: Saturated pixels, tile: {id: saturated, page: calibration}, description: "Number of pixels at the full well or at the maximum count of the converter."}
   n_bad: {title: Bad pixels, tile: {id: saturated, page: calibration, title: bad, is_secondary: true}, description: "Number of pixels that are masked by the calibs or the camera's definition."}
-  bias_mean_e: {title: Bias level, decimals: 2, around: 0, description: "Mean of a corrected bias; the median over the amplifiers."}
+  bias_mean_e: {title: Residual of the bias, decimals: 2, around: 0, description: "Mean of a corrected bias; the median over the amplifiers."}
   bias_stdev_e: {title: Bias scatter, decimals: 2, description: "Standard deviation of a corrected bias; the median over the amplifiers."}
-  bias_mean_pull: {title: Significance of the bias level, decimals: 1, around: 0, description: "Mean of a bias divided by its standard error."}
+  bias_mean_pull: {title: Significance of the bias residual, decimals: 1, around: 0, description: "Mean of a bias divided by its standard error."}
   noise_over_nominal: {title: Noise / nominal noise, decimals: 2, around: 1, description: "Standard deviation of a bias divided by the nominal read noise in the camera's definition."}
   noise_over_nominal_min: {title: "Noise / nominal noise, quietest amplifier", decimals: 2, around: 1, description: "Standard deviation of a bias divided by the nominal read noise, for the quietest amplifier."}
   noise_over_nominal_max: {title: "Noise / nominal noise, noisiest amplifier", decimals: 2, around: 1, description: "Standard deviation of a bias divided by the nominal read noise, for the noisiest amplifier."}
@@ -269,7 +282,7 @@ metrics:
   # Instrument signature removal
   read_noise_electron: {title: Read noise, decimals: 2, description: "Scatter of an amplifier's overscan."}
   gain_electron_per_adu: {title: Gain, description: "Gain by which an amplifier was multiplied."}
-  overscan_level_adu: {title: Overscan level, decimals: 1, description: "Median level of the serial overscan."}
+  overscan_level_adu: {title: Bias level, decimals: 1, description: "Median level of the serial overscan."}
   overscan_row_scatter_adu: {title: Overscan row scatter, decimals: 2, description: "Scatter of the overscan's level from row to row."}
   overscan_drift_adu: {title: Overscan drift, decimals: 2, around: 0, description: "Overscan level of the last hundred rows minus that of the first hundred."}
   parallel_overscan_*: {title: Parallel overscan, decimals: 2, description: "Level of the parallel overscan."}
@@ -302,8 +315,11 @@ metrics:
   # Stars
   quality_mode: {title: Measurement mode, description: "The kind of image that was measured; photo means stars in focus."}
   stars_may_be_hits: {title: Stars may be cosmic rays, description: "Present if the PSF stars are so sharp or so few that one image cannot tell them from cosmic rays."}
+  n_planes: {title: Planes, description: "Number of planes of a raw that is a cube."}
+  n_measured_planes: {title: Planes measured, description: "Number of planes of a cube that were compared. The other metrics are those of the most typical one."}
   assumed_scale: {title: Assumed scale of the pixels, unit: "", decimals: 0, description: "Factor that converts a file's fractions of the full range, or its rates, to counts."}
   is_sky_level_unknown: {title: Sky level unknown, description: "Present if another program has left a level below three times the noise."}
+  zero_px_fraction: {title: Pixels at zero, unit: "", decimals: 3, description: "Fraction of a bias's pixels that the converter has cut off at zero."}
   lit_patch_sigma: {title: Lit patch, unit: "", decimals: 1, description: "Height of a patch of light within a dark, in units of a pixel's noise."}
   sky_crowding: {title: Crowding, decimals: 1, description: "Variance of the background relative to that from pixel to pixel, if faint stars or other structure clearly raise it."}
   bleed_level_e: {title: Level of bleeds, decimals: 0, description: "Present if stars or a spectrum bleed or clip below the camera's saturation level. Pixels near this level are flagged as suspect."}

@@ -2,7 +2,7 @@
 
 from typing import Annotated, Literal
 
-from pydantic import AliasChoices, Field
+from pydantic import Field
 
 from rapid.documents import FrozenModel
 
@@ -24,9 +24,7 @@ class SeriesStatistic(SeriesName):
     """A statistic of the samples of a series in the last ``last_s`` seconds."""
 
     last_s: float = Field(default=60.0, gt=0, le=86_400, description="Age of the oldest sample that counts [s].")
-    statistic: Literal["mean", "median", "min", "max", "spread", "stddev", "sum", "last"] = Field(
-        default="mean", validation_alias=AliasChoices("statistic", "take")
-    )
+    statistic: Literal["mean", "median", "min", "max", "spread", "stddev", "sum", "last"] = "mean"
     every_s: float = Field(default=60.0, ge=1, le=86_400, description="Time between two queries [s].")
 
 

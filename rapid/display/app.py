@@ -20,12 +20,12 @@ from rapid.base.http.http_server import HttpServer
 from rapid.base.http.small_files import SmallFiles
 from rapid.base.runtime.open_files import max_client_connections
 from rapid.base.runtime.tasks import cancel
-from rapid.board.campaign.listings import open_listing
-from rapid.board.campaign.named_exposures import ExposureLookup
-from rapid.board.campaign.plan import Listing
-from rapid.board.control.store import AsyncControlStore
-from rapid.board.requests.archive import RequestArchive
-from rapid.board.requests.store import AsyncRequestQueue
+from rapid.coordination.campaign.listings import open_listing
+from rapid.coordination.campaign.named_exposures import ExposureLookup
+from rapid.coordination.campaign.plan import Listing
+from rapid.coordination.control.store import AsyncControlStore
+from rapid.coordination.requests.archive import RequestArchive
+from rapid.coordination.requests.store import AsyncRequestQueue
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.exposure.identifier_fields import using_camera
@@ -42,9 +42,11 @@ from rapid.display.api.control import control_routes
 from rapid.display.api.detector_selection import detector_selection_routes
 from rapid.display.api.evidence.routes import evidence_routes
 from rapid.display.api.exclusions import exclusion_routes
+from rapid.display.api.exposure_names import exposure_name_routes
 from rapid.display.api.files import products_routes
 from rapid.display.api.focus.routes import focus_routes
 from rapid.display.api.nightlog import log_routes
+from rapid.display.api.plots import plot_routes
 from rapid.display.api.processing import processing_routes
 from rapid.display.api.requests import request_routes
 from rapid.display.api.review import review_routes
@@ -75,6 +77,7 @@ from rapid.display.pages.report import report_routes
 from rapid.display.pages.routes import monitoring_page_routes, page_routes
 from rapid.display.pages.url_parameters import make_url_validator
 from rapid.display.path_prefix import PathPrefix
+from rapid.display.repeated_changes import RepeatedChanges
 from rapid.display.settings import DisplaySettings
 from rapid.display.site import CameraRouter, make_other_camera_settings
 from rapid.documents import from_attributes
@@ -235,6 +238,7 @@ def create_app(
         dependencies=[Depends(access.check_host), Depends(check_parameters)],
     )
     app.state.access, app.state.readers = access, readers
+    app.add_middleware(RepeatedChanges, job_queue=job_queue, is_authenticated=access.is_authenticated)
     app.add_middleware(BodySizeLimit)
     app.add_middleware(BodySizeLimit, max_bytes=MAX_ANONYMOUS_BODY_BYTES, applies=is_anonymous_request)
     app.add_middleware(GZipMiddleware, minimum_size=1024, compresslevel=5)
@@ -251,6 +255,8 @@ def create_app(
     control_store = AsyncControlStore(job_queue.connection, camera, default_pipeline_registry())
     known_exposures = ExposureLookup(camera, results, lambda: raw_listing)
     app.include_router(api_routes(archive))
+    app.include_router(plot_routes(archive))
+    app.include_router(exposure_name_routes(reader))
     app.include_router(processing_routes(archive))
     app.include_router(image_routes(image_service))
     app.include_router(viewer_routes(image_service, prefetcher))
@@ -268,7 +274,7 @@ def create_app(
     app.include_router(uws_routes(request_queue, camera.name, access, waiters))
     app.include_router(detector_selection_routes(camera))
     app.include_router(focus_routes(reader))
-    app.include_router(alert_routes(reader))
+    app.include_router(alert_routes(archive))
     app.include_router(log_routes(archive, known_exposures))
     app.include_router(review_routes(archive))
     app.include_router(calibration_routes(archive))

@@ -10,8 +10,9 @@ from starlette.exceptions import HTTPException
 from starlette.responses import JSONResponse, Response
 
 from rapid.base.http.error_responses import ErrorResponse, UnauthorizedError, get_http_status, make_error_body
+from rapid.base.text.error_wording import describe_error
 from rapid.base.text.json_text import MAX_DEPTH
-from rapid.board.requests.errors import QueueFullError
+from rapid.coordination.requests.errors import QueueFullError
 from rapid.display.api.waiters import TooManyWaitersError
 from rapid.display.pages.routes import error_page, wants_page
 from rapid.display.settings import DisplaySettings
@@ -104,5 +105,6 @@ def add_error_handlers(app: FastAPI, settings: DisplaySettings) -> None:
 def _format_validation_error(error: Mapping[str, Any]) -> str:
     if isinstance(error.get("input"), bytes):
         return "send JSON, with the header Content-Type: application/json"
-    is_unknown = error["type"] == "extra_forbidden" and error["loc"][0] == "body"
-    return "there is no such field" if is_unknown else str(error["msg"]).removeprefix("Value error, ")
+    if error["type"] == "extra_forbidden":
+        return "there is no such field" if error["loc"][0] == "body" else str(error["msg"])
+    return describe_error(error)

@@ -6,10 +6,10 @@ Stored summaries and results never change, so they list their pictures and star 
 import asyncio
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Mapping, Sequence
-from datetime import UTC, datetime
 from typing import TypeVar
 
 from payloads.night.story import Chapter
+from rapid.base.runtime.clock import utc_now
 from rapid.definitions.exposure.times import day_obs_at
 from rapid.display.models import ExposureView
 from rapid.errors import RapidError
@@ -27,7 +27,7 @@ async def find_expired(store: ProductsStore, keys: Iterable[str | None]) -> set[
     """Return those keys of pictures and star lists whose files are gone; none if the store does not respond."""
     keys_by_folder: defaultdict[str, set[str]] = defaultdict(set)
     # The running night never expires, so its pages need not wait for the store.
-    today = str(day_obs_at(datetime.now(UTC)))
+    today = str(day_obs_at(utc_now()))
     for key in filter(None, keys):
         parts = key.split("/")
         if classify_product(key) is not None and len(parts) == N_KEY_PARTS and parts[1] < today:

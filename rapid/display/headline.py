@@ -27,8 +27,9 @@ from payloads.verdict.verdict import (
 )
 from rapid.base.text.name_lists import join_first
 from rapid.base.text.plurals import pluralize
+from rapid.coordination.verdicts.best_focus import read_best_focus
 from rapid.definitions.camera.models import Camera
-from rapid.definitions.exposure.skipped_detectors import detectors_not_read_out
+from rapid.definitions.exposure.expected_detectors import detectors_not_read_out
 from rapid.definitions.exposure.stored_metadata import StoredMetadata
 from rapid.documents import FrozenModel
 from rapid.stores.results.models import DetectorState
@@ -113,6 +114,7 @@ class AvailableRoles(FrozenModel):
         default=True,
         description="Whether a gather, the process that combines detector results into a summary, is responding.",
     )
+    stoppage: str = Field(default="", description="Why no new verdict can come; empty if one can.")
     problem: str = Field(default="", description="Why the next image would not be processed; empty if it will be.")
     advice: str = Field(default="", description="What to do about the problem.")
 
@@ -120,7 +122,7 @@ class AvailableRoles(FrozenModel):
 def list_ccds_not_read_out(camera: Camera, control_settings: Mapping[str, Any], detectors: Iterable[int]) -> list[str]:
     """Return the names of science CCDs that the camera did not read out in an exposure.
 
-    The parameters are those of `rapid.definitions.exposure.skipped_detectors.detectors_not_read_out`.
+    The parameters are those of `rapid.definitions.exposure.expected_detectors.detectors_not_read_out`.
     """
     return sorted(
         camera.by_id[detector_id].name for detector_id in detectors_not_read_out(camera, control_settings, detectors)
@@ -265,35 +267,22 @@ def make_sweep_headline(
     if header.is_group_unfinished:
         progress = f"Focus sweep, exposure {header.group_index} of {header.group_size}."
         return headline.model_copy(update={"reason": headline.reason or progress})
-    best_focus_mm, best_focus_error_mm = (
-        as_finite_float(metrics.get("best_focus_mm")),
-        as_finite_float(metrics.get("best_focus_error_mm")),
-    )
-    note, unit = metrics.get("focus_note"), metrics.get("focuser_unit")
-    if best_focus_mm is None and not unit:
+    if (best := read_best_focus(metrics)) is None:
+        note = metrics.get("focus_note")
         return (
             headline.model_copy(update={"also": [*headline.also, f"No best focus yet: {note}."]}) if note else headline
         )
-    position, uncertainty = f"{best_focus_mm or 0.0:+.3f} mm", f"{max(best_focus_error_mm or 0.0, 0.001):.3f} mm"
-    if unit:
-        position = f"{metrics['best_focus_position']:.0f} {unit}"
-        uncertainty = f"{max(metrics['best_focus_position_error'], 1):.0f} {unit}"
-    position = position.replace("-", "−")
     fwhm, n_points = as_finite_float(metrics.get("best_fwhm_arcsec")), as_finite_float(metrics.get("n_sweep_points"))
     n_points_note = f" From {n_points:.0f} exposures." if n_points else ""
-    if metrics.get("best_focus_outside_sweep"):
-        title, reason = (
-            "Focus not reached",
-            f"The minimum is at the end of or outside the sweep, near {position}.{n_points_note}",
-        )
-        advice = f"Run a wider sweep, centred nearer to {position}."
+    if best.is_outside:
+        title = "Focus not reached"
+        reason = f"The minimum is at the end of or outside the sweep, near {best.position}.{n_points_note}"
     else:
         fwhm_note = f"; the FWHM there is {fwhm:.2f}{size_unit}" if fwhm else ""
-        title, reason = f"Best focus {position}", f"± {uncertainty}{fwhm_note}.{n_points_note}"
-        advice = f"Set the focus to {position}."
+        title, reason = f"Best focus {best.position}", f"± {best.uncertainty}{fwhm_note}.{n_points_note}"
     if HeadlineStatus.BAD in {headline.mark, headline.so_far}:
         return headline.model_copy(update={"also": [f"{title}: {reason}", *headline.also]})
-    status = HeadlineStatus.USABLE if metrics.get("best_focus_outside_sweep") else HeadlineStatus.GOOD
+    status = HeadlineStatus.USABLE if best.is_outside else HeadlineStatus.GOOD
     is_provisional = headline.so_far is not None
     return headline.model_copy(
         update={
@@ -302,7 +291,7 @@ def make_sweep_headline(
             "grade": title,
             "qualifier": "provisional" if is_provisional else "",
             "reason": reason,
-            "advice": "" if is_provisional else advice,
+            "advice": "" if is_provisional else best.action.text,
             "is_plain": status is HeadlineStatus.GOOD and not is_provisional,
             "unchecked": [],
         }

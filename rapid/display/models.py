@@ -12,6 +12,8 @@ from typing import Any
 from pydantic import Field
 
 from payloads.verdict.verdict import Judgement, Verdict
+from rapid.coordination.verdicts.last_image import LastImage
+from rapid.display.current_headline import ShownVerdict
 from rapid.display.headline import Headline, HeadlineStatus
 from rapid.documents import NoExtraFieldsModel
 from rapid.stores.results.models import DetectorResult, DetectorState, ExposureSummary, QuarantineRecord, Scalar
@@ -59,6 +61,11 @@ class CheckedValue(NoExtraFieldsModel):
     limit: float
     baseline: float | None = Field(description="The usual value; null if it is unknown.")
     judgement: Judgement = Field(description="The grade that this value alone gives the exposure.")
+    is_wide: bool = Field(
+        default=False,
+        exclude_if=lambda is_wide: not is_wide,
+        description="Whether it is a FWHM that only a loose limit makes Good.",
+    )
 
 
 class ExposureRow(NoExtraFieldsModel):
@@ -82,6 +89,9 @@ class ExposureRow(NoExtraFieldsModel):
     is_single_file: bool = Field(default=False, description="Whether `file_name` is the exposure's only file.")
     is_undated: bool = Field(default=False, description="Whether its header has no usable start time.")
     program: str | None = None
+    target_keys: dict[str, str] = Field(
+        default_factory=dict, description="For `object_name` and `program`: the key that all of its spellings share."
+    )
     begin: datetime | None = Field(default=None, description="Start of the exposure, TAI.")
     end: datetime | None = Field(default=None, description="End of the exposure, TAI.")
     exposure_time_s: float | None = None
@@ -94,7 +104,10 @@ class ExposureRow(NoExtraFieldsModel):
     )
     headline: Headline = Field(
         default=Headline(mark=HeadlineStatus.NOT_JUDGED, word="Not judged"),
-        description="Its headline: the verdict, or the reason for its absence.",
+        description="The headline of its computed verdict, or the reason for its absence.",
+    )
+    current: ShownVerdict = Field(
+        description="What counts now: the grade, the open actions, and whether it is current."
     )
     checks: dict[str, CheckedValue] = Field(default_factory=dict, description="Checks of the verdict, by requirement.")
     state: ExposureState
@@ -159,24 +172,6 @@ class BackendHealth(NoExtraFieldsModel):
     message: str | None = Field(default=None, description="What this stops, and what to do.")
 
 
-class LastImage(NoExtraFieldsModel):
-    """The newest exposure, and the times that decide when pages show its age instead of its verdict."""
-
-    exposure_id: int
-    seq_num: int
-    short_name: str = Field(default="", description="Its real sequence number, else a short file name or its UTC time.")
-    word: str = Field(description="The grade in its headline, such as Good.")
-    at: datetime = Field(description="Time at which it arrived, UTC.")
-    late_at: datetime = Field(description="Time from which the next image is overdue, UTC.")
-    quiet_at: datetime = Field(description="Time from which no image is expected, and the warning ends, UTC.")
-    is_archival: bool = Field(default=False, description="Whether it is old data, after which no image is expected.")
-    current_id: int | None = Field(
-        default=None,
-        description="The exposure whose verdict applies: an earlier one while this one is being processed.",
-    )
-    simulated_at: datetime | None = Field(default=None, description="In a simulated night, its time on arrival, UTC.")
-
-
 class NowView(NoExtraFieldsModel):
     """The data of the display's main page, *Now*, which shows the newest exposure."""
 
@@ -187,7 +182,7 @@ class NowView(NoExtraFieldsModel):
     cadence_s: float = Field(description="Typical time between exposures of this night [s].")
     headline: Headline = Field(
         default=Headline(mark=HeadlineStatus.NO_IMAGE, word="No image yet"),
-        description="Headline of the newest exposure or of an empty night.",
+        description="Headline of the newest exposure's computed verdict, or of an empty night.",
     )
     problem: str | None = Field(
         default=None, description="Reason why the next image would not be processed, or why the newest file was not."
@@ -263,7 +258,10 @@ class VerdictView(NoExtraFieldsModel):
     """The verdict on an exposure with its evidence."""
 
     exposure_id: int
-    headline: Headline
+    headline: Headline = Field(description="The headline of the computed verdict.")
+    current: ShownVerdict = Field(
+        description="What counts now: the grade, the open actions, and whether it is current."
+    )
     verdict: Verdict | None = Field(default=None, description="With hindsight; null if there is none yet.")
     is_renewing: bool = Field(default=False, description="Whether it does not yet reflect the latest changes.")
     verdict_at_the_time: Verdict | None = Field(default=None, description="The stored one, which the observers saw.")

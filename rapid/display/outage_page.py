@@ -6,7 +6,7 @@ from fastapi import FastAPI
 from fastapi.responses import HTMLResponse
 
 from rapid.base.runtime.progress import list_reports
-from rapid.board.health.findings import list_findings
+from rapid.coordination.health.findings import list_findings
 
 PAGE = """<!doctype html>
 <html lang="en">

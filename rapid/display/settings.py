@@ -5,7 +5,7 @@ from datetime import date
 from pathlib import Path
 from typing import Self
 
-from pydantic import AliasChoices, BaseModel, ConfigDict, Field, SecretStr, field_validator, model_validator
+from pydantic import BaseModel, ConfigDict, Field, SecretStr, field_validator, model_validator
 
 from rapid.base.text.plain_text import strip_credentials
 from rapid.documents import FiniteFrozenModel, FrozenModel
@@ -22,9 +22,8 @@ class Tolerance(FiniteFrozenModel):
 
     low: float | None = Field(default=None, description="Lower limit.")
     high: float | None = Field(default=None, description="Upper limit.")
-    why: str = Field(
+    reason: str = Field(
         min_length=1,
-        validation_alias=AliasChoices("reason", "why"),
         description="Rationale for the limits, as a sentence for observers.",
     )
     set_by: str = ""
@@ -223,14 +222,17 @@ class DisplaySettings(DisplayOptions):
         default=None, description="Folder of the certified calibs. Default: a folder beside the products."
     )
     templates: Path | None = Field(default=None, description="Folder of template images for comparison.")
+    draw_plots: bool = Field(default=False, description="Whether to make the movies and plots that somebody asks for.")
+    plot_timeout_s: float = Field(default=300.0, gt=0, description="Timeout for making one of them [s].")
     token: SecretStr | None = Field(default=None, description="Token required for changes.")
     proxy_header: str = Field(default="", description="Header in which an auth proxy names the user; none if empty.")
     trusted_proxies: str = Field(default="", description="Addresses or networks of that proxy, comma separated.")
     hosts: str = Field(
         default="",
         description="Host names under which browsers reach the display, comma separated. Requests without a token to "
-        "other names are refused. Leave it empty to allow any.",
+        "other names are refused. If empty, only a display on loopback refuses any.",
     )
+    host: str = Field(default="", description="Address on which the display listens; empty if that is unknown.")
     thresholds: Path | None = Field(default=None, description="A site's own thresholds for verifications (YAML).")
     requirements: Path | None = Field(default=None, description="A site's own requirements on exposures (YAML).")
 

@@ -8,7 +8,7 @@ from collections.abc import Iterable, Iterator
 
 from rapid.base.runtime.lru_cache import LruCache
 from rapid.base.runtime.outage import Outage
-from rapid.board.requests.models import PROMPT
+from rapid.coordination.requests.models import PROMPT
 from rapid.definitions.pipeline_kinds import JobKind
 from rapid.job_queue.client import AsyncJobQueue
 from rapid.job_queue.models import BatchKey, Event, EventKind

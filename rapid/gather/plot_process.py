@@ -5,9 +5,8 @@ contains the error and the process continues. It exits when its input is closed.
 """
 
 from payloads.close_ups.cutouts import Cutout
-from payloads.close_ups.plot import plot_brightest_star
+from rapid.base.runtime.clock import utc_now
 from rapid.base.runtime.process_start import begin_startup
-from rapid.base.text.stored_records import read_record
 from rapid.definitions.exposure.names import short_name_exposure
 
 if __name__ == "__main__":
@@ -17,35 +16,18 @@ import json
 import sys
 import time
 import traceback
-from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import dataclass
-from datetime import UTC, datetime
+from collections.abc import Iterator, Sequence
 from functools import cache
 
 import structlog
 
-from payloads.focal_plane.movie import (
-    CAPTION_HEIGHT_PX,
-    MAX_FRAME_SIDE_PX,
-    MAX_FRAMES,
-    FrameStore,
-    MovieInfo,
-    choose_frame_rate,
-    encode_frame,
-    encode_movie,
-    format_caption,
-    make_frame,
-)
-from payloads.focal_plane.plots import plot_map, plot_whiskers
 from payloads.focal_plane.visit_summary import make_visit_summary
 from payloads.focal_plane.whiskers import PsfMap, make_psf_map
 from payloads.focus.exposures import SweepPoints
 from payloads.focus.joint_documents import DETECTORS_PRODUCT, DONUTS_PRODUCT, REPORT_PRODUCT, JointReport
 from payloads.focus.observatory_frame import find_site_detector
-from payloads.focus.plot import plot_focus_sweep
 from payloads.guider.pictures import draw_guiding
 from payloads.kernel import watch_compilations
-from payloads.spectrum.plot import plot_spectrum
 from rapid.base.runtime.line_process import serve_lines
 from rapid.base.runtime.mappings import get_text
 from rapid.definitions.camera.models import Camera
@@ -56,7 +38,9 @@ from rapid.definitions.metrics import metric_catalogue
 from rapid.errors import NotFoundError, RapidError, Retry
 from rapid.gather.additions import CONTENT_TYPES, add_product
 from rapid.gather.mosaics import add_pending_mosaics
+from rapid.gather.night_movie import NightMovie
 from rapid.gather.plot_messages import (
+    FILE_PLOTS_DURATION_KEY,
     PLOTS_DELAY_KEY,
     PLOTS_DURATION_KEY,
     NightTask,
@@ -79,22 +63,12 @@ NICENESS = 10
 """Low priority, so that plots never delay the processing of exposures."""
 
 
-@dataclass(frozen=True)
-class _FrameInput:
-    """The input for one frame of the night's movie: the product key of a mosaic, its caption and its detector count."""
-
-    mosaic: str
-    caption: str
-    n_expected: int
-
-
 class PlotMaker:
     """Runs plot tasks, and keeps the stores open between them."""
 
     def __init__(self, results: ResultsStore, products: ProductsStore) -> None:
         self._results = results
         self._products = RecordingStore(products, results.engine)
-        self._frames = FrameStore()
 
     def run(self, task: PlotTask | NightTask) -> dict[str, str]:
         """Run a task and return the keys of the new products by kind."""
@@ -103,7 +77,7 @@ class PlotMaker:
     # -- plots -------------------------------------------------------------------------------------
 
     def _draw_plots(self, task: PlotTask) -> dict[str, str]:
-        started_at, start = datetime.now(UTC), time.perf_counter()
+        started_at, start = utc_now(), time.perf_counter()
         summary = self._results.summary_version(
             task.camera, task.exposure, run=task.run, pipeline=task.pipeline, version=task.version
         )
@@ -112,54 +86,49 @@ class PlotMaker:
         camera = camera_in_mode(load_camera(task.camera), summary.metadata.readout_mode)
         results = [result for result in self._results.results_of(summary) if result.detector in summary.detectors]
         draft = summary.model_copy(update={"products": {}})
-        if summary.is_mosaic_pending:  # the gather has failed or ended before it could draw them
-            draft.products |= add_pending_mosaics(summary, self._results, self._products)
-        add_product(draft, self._products, "visit_summary", "ecsv", make_visit_summary(camera, summary, results))
-        psf_map = make_psf_map(camera, results, self._products, summary.info)
-        for kind, extension, data in self._make_plots(camera, summary, psf_map, results):
-            add_product(draft, self._products, kind, extension, data)
-        timings = {PLOTS_DURATION_KEY: round(time.perf_counter() - start, 4)}
-        if summary.gathered_at is not None:
-            timings[PLOTS_DELAY_KEY] = round((started_at - as_utc(summary.gathered_at)).total_seconds(), 4)
+        psf_map, timings = make_psf_map(camera, results, self._products, summary.info), {}
+
+        if task.plots != "shown":
+            for kind, data in _draw_files(camera, summary, psf_map, results):
+                add_product(draft, self._products, kind, "png", data)
+            timings[FILE_PLOTS_DURATION_KEY] = round(time.perf_counter() - start, 4)
+        if task.plots != "files":
+            if summary.is_mosaic_pending:  # the gather has failed or ended before it could draw them
+                draft.products |= add_pending_mosaics(summary, self._results, self._products)
+            add_product(draft, self._products, "visit_summary", "ecsv", make_visit_summary(camera, summary, results))
+            for kind, extension, data in self._make_shown(camera, summary, psf_map, results):
+                add_product(draft, self._products, kind, extension, data)
+            timings[PLOTS_DURATION_KEY] = round(time.perf_counter() - start, 4)
+            if summary.gathered_at is not None:
+                timings[PLOTS_DELAY_KEY] = round((started_at - as_utc(summary.gathered_at)).total_seconds(), 4)
+
         # Change only the row of this version; a later version gets its own plots.
         self._results.add_to_summary(summary, products=draft.products, timings=timings)
         return draft.products
 
-    def _make_plots(
+    def _make_shown(
         self, camera: Camera, summary: ExposureSummary, psf_map: PsfMap, results: Sequence[DetectorResult]
     ) -> Iterator[tuple[str, str, bytes]]:
-        exposure_name = f"{summary.day_obs} {short_name_exposure(summary.exposure, summary.info)}"
-        description = " ".join(get_text(summary.info, key) for key in ("physical_filter", "object_name")).strip()
-        detector_count_text = (
-            f"{summary.n_finished}/{summary.n_expected}" if summary.n_finished < summary.n_expected else ""
-        )
-        title = "  ".join(part for part in (camera.name, exposure_name, description, detector_count_text) if part)
+        """Yield what the pages show. Most exposures need no matplotlib for that, which is slow to import."""
+        exposure_name, title = _name_exposure(summary), _make_title(camera, summary)
         if psf_map.whiskers:
             yield "psf_map", "json", psf_map.model_dump_json().encode()
-            yield "psf_whiskers_camera", "png", plot_whiskers(camera, psf_map, title=title, is_altaz=False)
-            if psf_map.zenith_deg is not None:
-                yield "psf_whiskers_altaz", "png", plot_whiskers(camera, psf_map, title=title, is_altaz=True)
-        for key, metric in metric_catalogue().items():
-            values = {
-                result.detector: float(value)
-                for result in results
-                if isinstance(value := result.metrics.get(key), int | float)
-            }
-            if metric.map and values:
-                label = f"{metric.title} [{metric.unit}]" if metric.unit else metric.title
-                yield metric.map, "png", plot_map(camera, values, title=title, label=label)
         if SWEEP_POINTS_PRODUCT in summary.products:
-            points = read_record(SweepPoints, self._products.get(summary.products[SWEEP_POINTS_PRODUCT]))
+            from payloads.focus.plot import plot_focus_sweep
+
+            points = SweepPoints.model_validate_json(self._products.get(summary.products[SWEEP_POINTS_PRODUCT]))
             heading = f"Focus sweep, {summary.day_obs} up to {summary.seq_num}"
             yield "focus_sweep", "png", plot_focus_sweep(points.z_mm, points.fwhm_arcsec, points.fit(), title=heading)
         if DONUTS_PRODUCT in summary.products:
             from payloads.focus.wavefront_plot import plot_donuts, plot_wavefront
 
-            report = read_record(JointReport, self._products.get(summary.products[REPORT_PRODUCT]))
+            report = JointReport.model_validate_json(self._products.get(summary.products[REPORT_PRODUCT]))
             donuts, heading = self._products.get(summary.products[DONUTS_PRODUCT]), f"Wavefront, {exposure_name}"
             yield "wavefront_plot", "png", plot_wavefront(report, title=heading)
             yield "wavefront_donuts_plot", "png", plot_donuts(donuts, title=heading)
         if fwhms := self._read_aberration_fwhms(camera, summary):
+            from payloads.focal_plane.plots import plot_map
+
             yield "wavefront_fwhm_map", "png", plot_map(camera, fwhms, title=title, label="FWHM from aberrations [″]")
         yield from self._plot_target(camera, results, title)
         for kind, extension, render in draw_guiding(camera, summary, results, self._products, title=title):
@@ -170,12 +139,16 @@ class PlotMaker:
     ) -> Iterator[tuple[str, str, bytes]]:
         """Yield the plots of the spectrum and of the brightest star."""
         if result := next((result for result in results if "spectrum" in result.products), None):
+            from payloads.spectrum.plot import plot_spectrum
+
             table = json.loads(self._products.get(result.products["spectrum"]))
             key = result.products.get("spectrum_cutout")
             cutout = Cutout.from_bytes(self._products.get(key)) if key else None
             yield "spectrum_plot", "png", plot_spectrum(table, title=title, cutout=cutout, metrics=result.metrics)
 
         if result := next((result for result in results if "brightest_x_px" in result.metrics), None):
+            from payloads.close_ups.plot import plot_brightest_star
+
             star = Cutout.from_bytes(self._products.get(result.products["brightest_star"]))
             plot = plot_brightest_star(star, result.metrics, pixel_arcsec=camera.pixel_scale_arcsec, title=title)
             yield "brightest_star_plot", "png", plot
@@ -183,7 +156,7 @@ class PlotMaker:
     def _read_aberration_fwhms(self, camera: Camera, summary: ExposureSummary) -> dict[int, float]:
         """Return the FWHM that the wavefront predicts at each detector [arcsec], from our fit or from ``ts_wep``."""
         if REPORT_PRODUCT in summary.products:
-            report = read_record(JointReport, self._products.get(summary.products[REPORT_PRODUCT]))
+            report = JointReport.model_validate_json(self._products.get(summary.products[REPORT_PRODUCT]))
             return {find_site_detector(camera, site).id: site.aberration_fwhm_arcsec for site in report.sites}
         if DETECTORS_PRODUCT in summary.products:
             table = json.loads(self._products.get(summary.products[DETECTORS_PRODUCT]))
@@ -194,56 +167,45 @@ class PlotMaker:
     # -- the night ---------------------------------------------------------------------------------
 
     def _summarize_night(self, task: NightTask) -> dict[str, str]:
-        frame_inputs: dict[int, _FrameInput] = {}
+        movie = NightMovie(task, self._products)
+        summaries = iter_summaries(self._results, task.camera, day_obs=task.day_obs, run=task.run)
+        rollup = roll_up(task.camera, task.day_obs, movie.follow(summaries), run=task.run)
 
-        def read_summaries() -> Iterator[ExposureSummary]:
-            for summary in iter_summaries(self._results, task.camera, day_obs=task.day_obs, run=task.run):
-                previous = frame_inputs.get(summary.exposure)  # Prefer the pipeline with the most detectors.
-                if "mosaic" in summary.products and (previous is None or summary.n_expected >= previous.n_expected):
-                    frame_inputs[summary.exposure] = _FrameInput(
-                        summary.products["mosaic"], format_caption(summary), summary.n_expected
-                    )
-                yield summary
+        key = night_key(task.camera, task.day_obs, run=task.run, kind="rollup", extension="json")
+        self._products.put(key, rollup.model_dump_json().encode(), content_type=CONTENT_TYPES["json"])
+        return {"rollup": key} | (movie.store() if task.with_movie else {})
 
-        rollup = roll_up(task.camera, task.day_obs, read_summaries(), run=task.run)
-        rollup_key = self._put_night_product(task, "rollup", "json", rollup.model_dump_json().encode())
-        return {"rollup": rollup_key} | self._make_movie(task, frame_inputs)
 
-    def _make_movie(self, task: NightTask, frame_inputs: Mapping[int, _FrameInput]) -> dict[str, str]:
-        exposure_by_key: dict[str, int] = {}
-        for exposure in sorted(frame_inputs)[-MAX_FRAMES:]:
-            key, caption = frame_inputs[exposure].mosaic, frame_inputs[exposure].caption
-            if key not in self._frames and (frame := self._make_frame(key, caption)) is not None:
-                self._frames.put(key, frame)
-            if key in self._frames:
-                exposure_by_key[key] = exposure
-        self._frames.keep_only(exposure_by_key)  # Drop the frames of other nights and of older versions.
-        if not exposure_by_key:
-            return {}
-        frames_per_s = choose_frame_rate(len(exposure_by_key))
-        movie = encode_movie(self._frames.read(exposure_by_key), frames_per_s=frames_per_s)
-        info = MovieInfo(
-            frames_per_s=frames_per_s,
-            exposures=list(exposure_by_key.values()),
-            width=MAX_FRAME_SIDE_PX,
-            height=MAX_FRAME_SIDE_PX + CAPTION_HEIGHT_PX,
-        )
-        return {
-            "movie": self._put_night_product(task, "movie", "mp4", movie),
-            "movie_info": self._put_night_product(task, "movie", "json", info.model_dump_json().encode()),
+def _name_exposure(summary: ExposureSummary) -> str:
+    return f"{summary.day_obs} {short_name_exposure(summary.exposure, summary.info)}"
+
+
+def _make_title(camera: Camera, summary: ExposureSummary) -> str:
+    description = " ".join(get_text(summary.info, key) for key in ("physical_filter", "object_name")).strip()
+    detector_count = f"{summary.n_finished}/{summary.n_expected}" if summary.n_finished < summary.n_expected else ""
+    return "  ".join(filter(None, (camera.name, _name_exposure(summary), description, detector_count)))
+
+
+def _draw_files(
+    camera: Camera, summary: ExposureSummary, psf_map: PsfMap, results: Sequence[DetectorResult]
+) -> Iterator[tuple[str, bytes]]:
+    """Yield the plots that the pages draw themselves, as PNG files."""
+    from payloads.focal_plane.plots import plot_map, plot_whiskers
+
+    title = _make_title(camera, summary)
+    if psf_map.whiskers:
+        yield "psf_whiskers_camera", plot_whiskers(camera, psf_map, title=title, is_altaz=False)
+        if psf_map.zenith_deg is not None:
+            yield "psf_whiskers_altaz", plot_whiskers(camera, psf_map, title=title, is_altaz=True)
+    for key, metric in metric_catalogue().items():
+        values = {
+            result.detector: float(value)
+            for result in results
+            if isinstance(value := result.metrics.get(key), int | float)
         }
-
-    def _make_frame(self, key: str, caption: str) -> bytes | None:
-        try:
-            return encode_frame(make_frame(self._products.get(key), caption=caption))
-        except (RapidError, ValueError) as error:
-            log.warning("movie frame skipped", key=key, error=str(error))
-            return None
-
-    def _put_night_product(self, task: NightTask, kind: str, extension: str, data: bytes) -> str:
-        key = night_key(task.camera, task.day_obs, run=task.run, kind=kind, extension=extension)
-        self._products.put(key, data, content_type=CONTENT_TYPES[extension])
-        return key
+        if metric.map and values:
+            label = f"{metric.title} [{metric.unit}]" if metric.unit else metric.title
+            yield metric.map, plot_map(camera, values, title=title, label=label)
 
 
 @cache

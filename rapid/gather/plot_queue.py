@@ -26,7 +26,14 @@ from rapid.base.runtime.tasks import run_unless_set
 from rapid.definitions.exposure.ids import chronological_key
 from rapid.documents import from_attributes
 from rapid.errors import Retry, StoreError
-from rapid.gather.plot_messages import PLOTS_DURATION_KEY, NightTask, PlotProcessResponse, PlotProcessTask, PlotTask
+from rapid.gather.plot_messages import (
+    PLOT_MODULE,
+    PLOTS_DURATION_KEY,
+    NightTask,
+    PlotProcessResponse,
+    PlotProcessTask,
+    PlotTask,
+)
 from rapid.job_queue.client import AsyncJobQueue
 from rapid.job_queue.models import BatchKey, EventKind
 from rapid.stores.nightlog.night import compact_summary
@@ -70,6 +77,8 @@ class PlotQueue:
         URLs of the stores that the child process uses.
     movie_period_s
         Interval at which the night's movie is updated while new exposures arrive.
+    has_readers
+        Whether a destination reads the movie and all plots. Otherwise the display has them made when somebody asks.
     task_s
         Timeout of a task, after which the child process is killed.
     probes
@@ -83,6 +92,7 @@ class PlotQueue:
         results_url: str,
         products_url: str,
         movie_period_s: float = 600.0,
+        has_readers: bool = True,
         task_s: float = 300.0,
         probes: Sequence[StoreProbe] = (),
         metrics: PlotQueueMetrics | None = None,
@@ -90,14 +100,14 @@ class PlotQueue:
         self._job_queue = job_queue
         self._probes = probes
         self._store_urls = {"results_url": results_url, "products_url": products_url}
-        self._movie_period_s = movie_period_s
+        self._movie_period_s, self._has_readers = movie_period_s, has_readers
         self._metrics = metrics or get_served_metrics(PlotQueueMetrics)
         self._waiting_tasks: OrderedDict[str, PlotTask] = OrderedDict()
         self._not_before_s: dict[str, float] = {}
         self._n_failures_by_batch: Counts[str] = Counts()
         self._movie_period_start_s: dict[tuple[str, int, str], float] = {}
         self._has_new_work = asyncio.Event()
-        self._process = LineProcess("rapid.gather.plot_process", timeout_s=task_s, has_low_priority=True)
+        self._process = LineProcess(PLOT_MODULE, timeout_s=task_s, has_low_priority=True)
 
     def enqueue(self, summary: ExposureSummary) -> None:
         """Add a summary to the queue, in place of an older version of it. Call this from the event loop's thread."""
@@ -105,7 +115,9 @@ class PlotQueue:
             return
         batch = _make_batch_key(summary)
         self._waiting_tasks.pop(batch.id, None)
-        self._waiting_tasks[batch.id] = from_attributes(PlotTask, summary)
+        self._waiting_tasks[batch.id] = from_attributes(
+            PlotTask, summary, plots="all" if self._has_readers else "shown"
+        )
         self._not_before_s[batch.id] = time.monotonic() + (MAX_PLOT_DELAY_S if summary.is_in_progress else 0.0)
         while len(self._waiting_tasks) > MAX_QUEUE_LENGTH:
             oldest, _ = self._waiting_tasks.popitem(last=False)
@@ -197,7 +209,9 @@ class PlotQueue:
         # Remove the night before the work starts, so that an exposure that arrives meanwhile schedules the next movie.
         del self._movie_period_start_s[night_key]
         camera, day_obs, run = night_key
-        response = await self._run_task(NightTask(camera=camera, day_obs=day_obs, run=run))
+        response = await self._run_task(
+            NightTask(camera=camera, day_obs=day_obs, run=run, with_movie=self._has_readers)
+        )
         if response.error is not None:
             self._metrics.failed.inc()
             log.error("night products failed", day_obs=day_obs, error=response.error)

@@ -9,7 +9,6 @@ from pydantic_core import PydanticSerializationError
 from rapid.base.runtime.guard import Guard
 from rapid.base.runtime.plugins import GATHER_STEPS, list_entry_points, load_entry, report_unusable
 from rapid.base.text.plain_text import collapse_whitespace
-from rapid.base.text.stored_records import read_record
 from rapid.definitions.metric_values import convert_metrics
 from rapid.errors import PayloadError, RapidError
 from rapid.stores.products.store import ProductsStore
@@ -49,7 +48,7 @@ def _check(summary: ExposureSummary) -> None:
     """Convert a summary's metrics. Raise `PayloadError` unless it can then be stored and read again."""
     try:
         summary.metrics = convert_metrics(summary.metrics)
-        read_record(ExposureSummary, summary.model_dump_json(warnings="error"))
+        ExposureSummary.model_validate_json(summary.model_dump_json(warnings="error"))
     except (ValidationError, PydanticSerializationError, AttributeError) as error:
         raise PayloadError(f"its summary cannot be stored: {collapse_whitespace(str(error))}") from error
 

@@ -12,11 +12,11 @@ from pathlib import Path
 import structlog
 
 from rapid.base.runtime.outage import Outage
-from rapid.base.runtime.progress import Progress, Stage, describe_failure
+from rapid.base.runtime.progress import Stage, StageProgress, describe_failure
 from rapid.base.runtime.served_metrics import get_served_metrics
 from rapid.base.runtime.tasks import cancel, run_unless_set, wait_for_first
-from rapid.board.health.findings import MIN_FAILING_S
-from rapid.board.health.self_check import MAX_FAILURE_GAP_S, SelfCheck
+from rapid.coordination.health.findings import MIN_FAILING_S
+from rapid.coordination.health.self_check import MAX_FAILURE_GAP_S, SelfCheck
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.pipeline.models import base_pipeline_name
 from rapid.errors import LeaseLostError, RapidError, Retry, StoreError
@@ -111,7 +111,7 @@ class Gatherer:
         self._lease_ms = lease_ms
         self._requirements = requirements
         self._self_check = self_check or SelfCheck()
-        self._errors = Progress(Stage.SUMMARIES, silence_s=MAX_FAILURE_GAP_S)
+        self._errors = StageProgress(Stage.SUMMARIES, silence_s=MAX_FAILURE_GAP_S)
         self._has_made_summary = False
         self._plugin_time_s = sum(step.time_limit_s for step in steps if isinstance(step, PluginStep))
 

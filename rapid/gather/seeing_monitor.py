@@ -4,8 +4,8 @@ The monitor's file or URL has one line with a time and a seeing value for each m
 background, so that no summary waits for it.
 """
 
+import json
 import threading
-from codecs import BOM_UTF16_BE, BOM_UTF16_LE
 from datetime import datetime, timedelta
 from pathlib import Path
 
@@ -25,7 +25,9 @@ POLL_INTERVAL_S = 15.0
 """Polling interval. Monitors measure about once a minute."""
 HTTP_TIMEOUT_S = 10.0
 MAX_BYTES = 1_000_000
-"""Maximum size to read. From a longer file, only the end and the column names at the start are read."""
+"""Size of the end of a file in which new values are sought, and maximum size of a response."""
+MAX_HISTORY_BYTES = 16 << 20
+"""Size of the end of a file that is read at first, for earlier nights. It holds about a year of values."""
 HEADER_BYTES = 16_384
 """Number of bytes that are read from the start of a long file, for the column names."""
 MAX_AGE = timedelta(minutes=15)
@@ -34,7 +36,7 @@ MAX_AGE = timedelta(minutes=15)
 
 def _decode(data: bytes) -> str:
     """Decode a monitor's output. Invalid characters are replaced, which is harmless because times and numbers are ASCII."""
-    return data.decode("utf-16" if data[:2] in {BOM_UTF16_LE, BOM_UTF16_BE} else "utf-8-sig", "replace")
+    return data.decode(json.detect_encoding(data), "replace")
 
 
 class SeeingMonitor:
@@ -75,11 +77,13 @@ class SeeingMonitor:
             self._stopped.wait(POLL_INTERVAL_S)
 
     def read(self) -> None:
-        """Read the newest values. If the monitor cannot be read, keep the previous ones."""
+        """Add the newest values to those that were read before. An error of the monitor is logged once."""
         if not self._location:
             return
         try:
-            self._samples, self._last_error_type = sorted(parse_seeing_values(self._read_text())), None
+            text = self._read_text(MAX_BYTES if self._samples else MAX_HISTORY_BYTES)
+            self._samples = sorted((dict(self._samples) | dict(parse_seeing_values(text))).items())
+            self._last_error_type = None
         except (OSError, ValueError) as error:
             if self._last_error_type is not type(error):
                 source = describe_server(self._location) if self._is_url else self._location
@@ -97,11 +101,11 @@ class SeeingMonitor:
         """
         try:
             if not self._is_url and Path(self._location).is_file():
-                sorted(parse_seeing_values(self._read_text()))
+                sorted(parse_seeing_values(self._read_text(MAX_BYTES)))
         except (OSError, ValueError) as error:
             raise ConfigurationError("seeing_monitor", f"{self._location}: {error}") from None
 
-    def _read_text(self) -> str:
+    def _read_text(self, max_bytes: int) -> str:
         if self._is_url:
             from rapid.base.http.http_client import open_url  # It would delay every start of `rapid judge`.
 
@@ -113,12 +117,13 @@ class SeeingMonitor:
         with Path(self._location).open("rb") as file:
             size = file.seek(0, 2)
             file.seek(0)
-            if size <= HEADER_BYTES + MAX_BYTES:
+            if size <= HEADER_BYTES + max_bytes:
                 return _decode(file.read(size))
             head = file.read(HEADER_BYTES)
-            file.seek((size - MAX_BYTES) // 2 * 2)  # An even offset does not split a UTF-16 character.
-            tail = (head[:2] if head[:2] in {BOM_UTF16_LE, BOM_UTF16_BE} else b"") + file.read(MAX_BYTES)
-        return _decode(head).rpartition("\n")[0] + "\n" + _decode(tail).partition("\n")[2]
+            file.seek((size - max_bytes) // 2 * 2)  # An even offset does not split a UTF-16 character.
+            tail = file.read(max_bytes)
+        # Both parts end in the middle of a line.
+        return _decode(head).rpartition("\n")[0] + "\n" + _decode(head[:4] + tail).partition("\n")[2]
 
     def at(self, moment: datetime) -> float | None:
         """Return the seeing in arcsec that was measured closest to a time, or None if none is within `MAX_AGE`."""

@@ -3,15 +3,17 @@
 Columns are chosen by their names and converted by their unit. Without column names, the seeing follows the time.
 """
 
-import csv
+import io
 import json
 import re
 import unicodedata
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta, timezone
+from itertools import dropwhile
 
 from rapid.base.text.pasted_text import normalize_text
+from rapid.base.text.table_cells import MAX_TITLE_LINES, find_row, split_rows
 from rapid.definitions.exposure.times import tai_minus_utc
 
 MAX_SEEING_ARCSEC = 20.0
@@ -46,8 +48,9 @@ _NAMED_ZONE = re.compile(
     r"(?i:America|Europe|Asia|Africa|Australia|Atlantic|Indian)/\w|\b(?!GMT|TDT)[A-Z]{2,4}T\s*[])]|(?i:UTC|GMT)[ _]+[1-9]"
 )
 """The name of a region, any other abbreviation in brackets, or an offset that has lost its sign."""
-_OPEN_QUOTED_CELL = re.compile(r'(^|[,;\t|]) *"[^"]*$')
-MAX_LINES_PER_ROW = 20
+_COMMENT_MARK = re.compile(r"^\s*#+ *")
+_SEPARATORS = "\t;|,"
+"""The comma comes last, because it may also be the decimal separator."""
 _SEEING_NAMES = ("seeing", "fwhm", "dimm", "see")
 """Words in the name of the column with the seeing, in order of preference."""
 _STATISTIC_WORDS = {"err", "error", "rms", "std", "stddev", "sigma", "flag", "quality", "min", "max", "n", "count"}
@@ -110,53 +113,67 @@ def parse_seeing_values(text: str) -> Iterator[tuple[datetime, float]]:
 
 def _parse_table_rows(text: str) -> Iterator[tuple[int, datetime | None, float | None]]:
     """Yield the line number, time and seeing of each row below the header, or of each line if there is no header."""
-    columns, separator = None, None
-    for line_number, original_line in _join_quoted_lines(text.splitlines()):
-        line = re.sub(r"^\s*#+ *", "", original_line)
-        is_comment = line != original_line
-        line_separator = _detect_separator(line)
-        cells = _split_cells(line, line_separator)
-        if not any(cells):
+    lines = io.StringIO(text, newline="").readlines()
+    uncommented = [_COMMENT_MARK.sub("", line) for line in lines[:MAX_TITLE_LINES]]
+    lines = ["" if _COMMENT_MARK.match(line) else line for line in lines]
+    header = (
+        find_row(uncommented, _names_time_and_seeing, _SEPARATORS)
+        or find_row(lines[:MAX_TITLE_LINES], _is_header, _SEPARATORS)
+        or find_row(map(_join_spaced_cells, uncommented), _names_time_and_seeing, " ")
+    )
+    if header is None:
+        yield from _parse_plain_lines(lines)
+        return
+
+    columns = _identify_columns(header.cells, header.line_index + 1)
+    if header.separator == " ":
+        lines = [" ".join(line.split()) if len(columns.times) > 1 else _join_spaced_cells(line) for line in lines]
+    for row in split_rows(lines, header.separator, n_columns=len(header.cells), start=header.line_index + 1):
+        cells = [cell.strip() for cell in row.cells]
+        if _is_header(cells):  # A monitor that is restarted may write other columns.
+            columns = _identify_columns(cells, row.line_index + 1)
+        elif any(cells):
+            yield row.line_index + 1, *columns.parse_row(cells)
+
+
+def _parse_plain_lines(lines: Sequence[str]) -> Iterator[tuple[int, datetime | None, float | None]]:
+    """Yield the line number, the time and the seeing after it of each line with a number."""
+
+    def has_time(cells: list[str]) -> bool:
+        return any(map(_parse_time, cells))
+
+    for line_number, line in enumerate(lines, 1):
+        row = find_row([line], lambda cells: has_time(cells[:-1]), _SEPARATORS)
+        row = row or find_row([_join_spaced_cells(line)], has_time, " ")
+        if row is None:
+            if re.search(r"\d", line):
+                yield line_number, None, None
             continue
-        has_time_of_day = re.search(r"\d:\d", _ZONE_OFFSET.sub("", line)) is not None
-        is_header = len(cells) > 1 and not any(_NUMBER.fullmatch(cell) or _parse_time(cell) for cell in cells)
-        if is_header and any(_is_time_name(cell) for cell in cells) and not has_time_of_day:
-            is_table = not is_comment and line_separator is not None
-            if is_table or any(word in _SEEING_NAMES for cell in cells for word in _split_words(cell)):
-                columns, separator = _identify_columns(cells, line_number), line_separator
-                continue
-        if is_comment or (is_header and columns is None and not has_time_of_day):
-            continue  # a title
-        if columns is not None:
-            has_time_of_day_column = separator is None and len(columns.times) > 1
-            yield (
-                line_number,
-                *columns.parse_row(line.split() if has_time_of_day_column else _split_cells(line, separator)),
-            )
-        else:
-            index = next((index for index, cell in enumerate(cells) if _parse_time(cell)), None)
-            seeing_cell = "" if index is None or index + 1 == len(cells) else cells[index + 1]
-            if (
-                seeing_cell
-                and not _NUMBER.fullmatch(seeing_cell)
-                and re.search(r"\d", " ".join(cells[(index or 0) + 2 :]))
-            ):
-                raise ValueError(
-                    f"line {line_number}: {seeing_cell[:30]!r} after the time is not a seeing; {FORMAT_HINT}"
-                )
-            yield line_number, None if index is None else _parse_time(cells[index]), _parse_seeing(seeing_cell, 1.0)
+
+        time_cell, seeing_cell, *rest = *dropwhile(lambda cell: not _parse_time(cell), row.cells), ""
+        if seeing_cell and not _NUMBER.fullmatch(seeing_cell) and re.search(r"\d", " ".join(rest)):
+            raise ValueError(f"line {line_number}: {seeing_cell[:30]!r} after the time is not a seeing; {FORMAT_HINT}")
+        yield line_number, _parse_time(time_cell), _parse_seeing(seeing_cell, 1.0)
 
 
-def _join_quoted_lines(lines: Sequence[str]) -> Iterator[tuple[int, str]]:
-    """Yield the number and text of each row. A row continues in the next lines if a cell in quotes has line breaks."""
-    start = 0
-    while start < len(lines):
-        end = start
-        if lines[start].count('"') % 2 and _OPEN_QUOTED_CELL.search(lines[start].replace('""', "")):
-            later = range(start + 1, min(start + MAX_LINES_PER_ROW, len(lines)))
-            end = next((index for index in later if lines[index].count('"') % 2), start)
-        yield start + 1, " ".join(lines[start : end + 1])
-        start = end + 1
+def _is_header(cells: Sequence[str]) -> bool:
+    """Return whether some cells are the names of columns, one of which is a time."""
+    return (
+        len(cells) > 1
+        and not any(_NUMBER.fullmatch(cell) or _parse_time(cell) for cell in cells)
+        and not re.search(r"\d:\d", _ZONE_OFFSET.sub("", " ".join(cells)))
+        and any(map(_is_time_name, cells))
+    )
+
+
+def _names_time_and_seeing(cells: Sequence[str]) -> bool:
+    return _is_header(cells) and any(word in _SEEING_NAMES for cell in cells for word in _split_words(cell))
+
+
+def _join_spaced_cells(line: str) -> str:
+    """Return a line with one space between its cells, and none within a date and time, or before a unit in brackets."""
+    joined = _DATE_AND_TIME.sub(lambda match: match[0].replace(" ", "T", 1).replace(" ", ""), line)
+    return " ".join(re.sub(r"\s+(?=[\[(])", "", joined).split())
 
 
 def _parse_json_rows(text: str) -> Iterator[tuple[int, datetime | None, float | None]]:
@@ -175,23 +192,6 @@ def _parse_json_rows(text: str) -> Iterator[tuple[int, datetime | None, float | 
             )
         else:
             yield line_number, None, None
-
-
-def _detect_separator(line: str) -> str | None:
-    """Return the separator of a line's cells; None for spaces."""
-    separator = next((separator for separator in "\t;|" if separator in line), None)
-    has_decimal_comma = re.fullmatch(r"[^,]*\s[+-]?\d+,\d+(\s.*)?", line) is not None
-    return separator or ("," if "," in line and not has_decimal_comma else None)
-
-
-def _split_cells(line: str, separator: str | None) -> list[str]:
-    if separator is None:
-        joined = _DATE_AND_TIME.sub(lambda match: match[0].replace(" ", "T", 1).replace(" ", ""), line)
-        return re.sub(r"\s+(?=[\[(])", "", joined).split()  # a unit in brackets belongs to its name
-    try:
-        return [cell.strip() for cell in next(csv.reader([line], delimiter=separator, skipinitialspace=True), [])]
-    except csv.Error:
-        return []
 
 
 def _split_words(name: str) -> list[str]:

@@ -4,7 +4,6 @@ import socket
 import threading
 import time
 from collections.abc import Callable, Iterable
-from datetime import UTC, datetime
 from pathlib import Path
 
 import structlog
@@ -14,6 +13,7 @@ from payloads.array_pool import ArrayPool
 from payloads.focal_plane.field import field_metrics
 from payloads.focal_plane.sky_angles import moon_metrics, sky_brightness
 from payloads.measured import FAILURE_PREFIX
+from rapid.base.runtime.clock import utc_now
 from rapid.base.runtime.plugins import GATHER_STEPS, list_entry_points
 from rapid.definitions.camera.readout_modes import camera_in_mode
 from rapid.definitions.camera.store import load_camera
@@ -122,7 +122,7 @@ class SummaryMaker:
     def _repeat(self, unchanged: ExposureSummary, new: ExposureSummary) -> ExposureSummary:
         """Store an earlier version as a new one. It is not judged again, because the settings may have changed since."""
         fields = {name: getattr(new, name) for name in ("version", "token", "reason", "detectors")}
-        summary = unchanged.model_copy(update=fields | {"products": {}, "gathered_at": datetime.now(UTC)})
+        summary = unchanged.model_copy(update=fields | {"products": {}, "gathered_at": utc_now()})
         copy_products(unchanged, summary, self._products)
 
         self._results.put_summary(summary)
@@ -234,7 +234,7 @@ def _add_provenance(summary: ExposureSummary, detector_results: Iterable[Detecto
     """Record when, how fast and from what a summary was made."""
     timings = summary.timings | {"total_s": time.perf_counter() - start_s}
     summary.timings = {name: round(value, 4) for name, value in timings.items()}
-    summary.gathered_at = datetime.now(UTC)
+    summary.gathered_at = utc_now()
     summary.provenance = summarise_provenance(
         summary.pipeline,
         detector_results,

@@ -16,6 +16,7 @@ from payloads.focus.exposures import (
     split_into_sweeps,
 )
 from payloads.focus.recognition import Sweep
+from payloads.focus.surface_models import SURFACE_METRICS
 from payloads.measured import get_number
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.exposure.models import ImageType
@@ -23,6 +24,7 @@ from rapid.errors import PayloadError
 from rapid.gather.additions import add_product, add_to_published
 from rapid.judging.sweeps import fit_recognised_sweep, is_in_recognised_sweep
 from rapid.stores.products.store import ProductsStore
+from rapid.stores.results.focus_surface import read_surface_metrics
 from rapid.stores.results.models import ExposureSummary
 from rapid.stores.results.store import ResultsStore
 
@@ -32,6 +34,7 @@ SWEEP_POINTS_PRODUCT = "focus_sweep_points"
 SERIES_RESULTS = frozenset({
     "n_sweep_points", "focus_note", "best_focus_mm", "best_focus_error_mm", "best_fwhm_arcsec", "best_focus_outside_sweep",
     "best_focus_position", "best_focus_position_error", "focuser_unit", "focus_offset_um", SWEEP_POINTS_PRODUCT, "focus_sweep",
+    *SURFACE_METRICS,
 })  # fmt: skip
 """The metrics and products that come from the fit of a sweep or a pair, and that a new fit replaces."""
 
@@ -66,7 +69,8 @@ def add_focus_sweep(summary: ExposureSummary, results: ResultsStore, products: P
         return
 
     camera = load_camera(summary.camera)
-    sweeps = split_into_sweeps(_find_series(summary, results), camera)
+    series = _find_series(summary, results)
+    sweeps = split_into_sweeps(series, camera)
     sweep = next(
         (sweep for sweep in sweeps for point in sweep.points if point.exposure_id == summary.exposure), Sweep(())
     )
@@ -87,6 +91,9 @@ def add_focus_sweep(summary: ExposureSummary, results: ResultsStore, products: P
         metrics = convert_to_focuser_unit(metrics, focuser)
     summary.metrics |= metrics
     if is_fitted:
+        summary.metrics |= read_surface_metrics(
+            results, camera, [one for one in series if one.exposure in points.exposures]
+        )
         add_product(summary, products, SWEEP_POINTS_PRODUCT, "json", points.model_dump_json().encode())
 
 

@@ -5,7 +5,7 @@ from pathlib import Path
 from payloads.verification.exposure_report import report_exposure
 from payloads.verification.thresholds import load_thresholds
 from rapid.definitions.camera.store import load_camera
-from rapid.definitions.exposure.skipped_detectors import detectors_not_read_out
+from rapid.definitions.exposure.expected_detectors import detectors_not_read_out
 from rapid.gather.additions import add_product
 from rapid.stores.products.store import ProductsStore
 from rapid.stores.results.models import DetectorState, ExposureSummary

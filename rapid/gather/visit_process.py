@@ -15,7 +15,6 @@ from payloads.lsst_pipeline.zernikes import add_wavefront
 from payloads.plugin import Metric, ProductFile
 from rapid.base.runtime.line_process import serve_lines
 from rapid.base.text.json_text import encode_json
-from rapid.base.text.stored_records import read_record
 from rapid.errors import RapidError
 from rapid.gather.visit_pipeline import NOTE_METRIC
 from rapid.stores.products.naming import summary_key
@@ -38,7 +37,7 @@ def handle_request(line: str) -> str:
     request = json.loads(line)
     if memory_mb := request.get("memory_mb"):
         _limit_memory(memory_mb)
-    summary = read_record(ExposureSummary, request["summary"])
+    summary = ExposureSummary.model_validate_json(request["summary"])
     try:
         config, pipeline = _open_pipeline(json.dumps(request["config"]))
         instrument = config.instrument or summary.camera

@@ -18,7 +18,7 @@ MAX_QUEUED_ARRIVALS = 64
 """Maximum number of arrivals that were read but not yet added to an exposure."""
 
 
-class RawSource(Protocol):
+class HeadSource(Protocol):
     """Reports the raw files that arrive in a directory or bucket; only the method that the head uses is declared."""
 
     def arrivals(self) -> AsyncIterator[Arrival]:
@@ -41,7 +41,7 @@ class _NewestFirstQueue(asyncio.PriorityQueue[Any]):
 
 
 class ArrivalQueue:
-    """Buffers the raws that a `RawSource` reports. Reading starts on construction and ends with `close`.
+    """Buffers the raws that a `HeadSource` reports. Reading starts on construction and ends with `close`.
 
     Attributes
     ----------
@@ -49,7 +49,7 @@ class ArrivalQueue:
         The arrivals that were read and not yet consumed, newest exposure first.
     """
 
-    def __init__(self, raw_source: RawSource) -> None:
+    def __init__(self, raw_source: HeadSource) -> None:
         self.pending: asyncio.Queue[Arrival] = _NewestFirstQueue(maxsize=MAX_QUEUED_ARRIVALS)
         self._raw_source = raw_source
         self._reader_task = asyncio.create_task(self._read_arrivals())

@@ -40,21 +40,6 @@ class BatchPlan:
     excluded: dict[int, str] = field(default_factory=dict)
 
 
-def expected_detectors(camera: Camera, *, read_out_names: frozenset[str] | None = None) -> frozenset[int]:
-    """Return the science detectors from which results of an exposure are expected.
-
-    Parameters
-    ----------
-    read_out_names
-        Names of the detectors that were read out; None if the camera has not announced them. All that are not known to
-        be dead are then expected.
-    """
-    expected = camera.science_ids - camera.known_dead_ids
-    if read_out_names is not None:
-        expected = camera.science_ids & {camera.by_name[name].id for name in read_out_names if name in camera.by_name}
-    return frozenset(expected)
-
-
 def find_main_override(overrides: Mapping[str, str] | Mapping[ImageType, str], image_type: ImageType) -> str | None:
     """Return the operator's choice of the science detectors' main pipeline; None leaves it to the rules.
 
@@ -113,7 +98,7 @@ def plan_batches(
     arrived_raws
         Raws of one exposure, at least one.
     expected
-        Expected science detectors, from `expected_detectors`.
+        Expected science detectors, from `rapid.definitions.exposure.expected_detectors.awaited_detectors`.
     backlog_reasons
         Science detectors left for the backlog, with the reason.
     excluded

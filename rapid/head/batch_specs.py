@@ -3,7 +3,7 @@
 from dataclasses import dataclass
 from typing import Any
 
-from rapid.board.requests.models import PROMPT
+from rapid.coordination.requests.models import PROMPT
 from rapid.definitions.exposure.models import ExposureInfo
 from rapid.definitions.pipeline.models import Pipeline
 from rapid.head.batch_plans import BatchPlan
@@ -53,7 +53,10 @@ class ExposureToPost:
         exposure, info, choice = self.exposure, self.info, self.choice
         finished = stored.select_metrics(self.select_current(stored))
         has_outdated_summary = stored.summary is not None and not self._has_current_summary(stored)
-        n_summarised = stored.summary.n_finished if stored.summary and not has_outdated_summary else 0
+        # If Redis has lost the batch, a provisional verdict must still be replaced, even if no further raw comes.
+        is_provisional = bool(stored.summary and stored.summary.verdict and stored.summary.verdict.is_provisional)
+        needs_summary = has_outdated_summary or is_provisional
+        n_summarised = stored.summary.n_finished if stored.summary and not needs_summary else 0
         has_new_header = exposure.enqueued_info not in (None, info)
 
         raws, control = plan.raws, dict(choice.control)

@@ -10,17 +10,26 @@ from dataclasses import dataclass, field
 from datetime import datetime
 from typing import Any
 
+import structlog
+
+from rapid.base.runtime.lru_cache import LruCache
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.pipeline.models import Pipeline, PipelineRegistry
+from rapid.definitions.pipeline_kinds import JobKind
 from rapid.job_queue.client import AsyncJobQueue
 from rapid.job_queue.models import BatchKey, BatchSpec, Event, EventKind, PostReceipt, Priority
-from rapid.job_queue.redo import RedoSkipped, redo
+from rapid.job_queue.redo import RedoSkipped, redo, remove_outdated_batch
 from rapid.job_queue.replies import EXPIRED_CODE
 from rapid.stores.exclusions.decide import ExcludedComponents, merge_config
 from rapid.stores.exclusions.store import ExclusionStore
 from rapid.stores.results.models import UNSETTLED, DetectorResult, DetectorState, ExposureSummary, Scalar
 from rapid.stores.results.provenance import format_detector_ranges
 from rapid.stores.results.store import ResultsStore
+
+log = structlog.get_logger()
+
+N_COMPARED_BATCHES = 1000
+"""Number of batches that are remembered as agreeing with the results store, so that further raws need no query."""
 
 REQUEUED_GATHER_TIMEOUT_MS = 60_000
 """Time from the first result of a requeued batch until a summary is made even if detectors are missing [ms]."""
@@ -96,6 +105,8 @@ class BatchTracker:
         self.results = results
         self._fencing_token = fencing_token
         self._exclusions = ExclusionStore(results.engine)
+        self.compared_batches: LruCache[BatchKey, bool] = LruCache(N_COMPARED_BATCHES)
+        """The batches that it has enqueued, and that agreed with the results store then."""
 
     async def summary(self, key: BatchKey) -> ExposureSummary | None:
         """Return the newest summary of a batch, or None."""
@@ -120,7 +131,25 @@ class BatchTracker:
             # Once the backlog is done, nothing else shows which detectors were left to it.
             backlog = format_detector_ranges(spec.superseded) or "none"
             spec = spec.model_copy(update={"control": {"backlog": backlog, **spec.control}})
-        return await self.job_queue.post(spec, fencing_token=self._fencing_token)
+        receipt = await self.job_queue.post(spec, fencing_token=self._fencing_token)
+        if not receipt.created and spec.key not in self.compared_batches and await self.is_ahead_of_store(spec.key):
+            log.warning("the results store lacks what Redis calls done: processing it again", batch=spec.key.id)
+            version = await self.job_queue.execute(remove_outdated_batch, spec.key, n_kept=len(spec.finished))
+            spec = spec.model_copy(update={"version": max(spec.version, version)})
+            receipt = await self.job_queue.post(spec, fencing_token=self._fencing_token)
+        self.compared_batches[spec.key] = True
+        return receipt
+
+    async def is_ahead_of_store(self, key: BatchKey) -> bool:
+        """Return whether Redis has results or a summary of a batch that the results store lacks, as after a restoration."""
+        # Workers and gathers write to the store first, so Redis must be read first.
+        state = await self.job_queue.state(key)
+        if state is None or not state.finished or key.job_kind is JobKind.AFTERBURNER:
+            return False
+        stored = await self.load_stored(key)
+        is_summarised = state.version > 0 and not (state.changed or state.gathering)
+        n_summarised = stored.summary.n_finished if stored.summary else 0
+        return not state.finished <= stored.results.keys() or (is_summarised and n_summarised < len(state.finished))
 
     async def redo(self, key: BatchKey, raws: Mapping[int, str]) -> int | RedoSkipped:
         """Requeue detectors whose jobs have ended, at low priority; return their number, or why none was queued."""

@@ -11,7 +11,7 @@ from typing import Any, Protocol
 
 import structlog
 
-from rapid.board.control.models import ControlDocument, ControlState
+from rapid.coordination.control.models import ControlDocument, ControlState
 from rapid.definitions.camera.models import Camera, DetectorPurpose
 from rapid.definitions.camera.strips import measured_fraction
 from rapid.definitions.exposure.ids import chronological_key

@@ -1,36 +1,31 @@
-"""Follow a raw that was corrected in another file, or whose correction has changed its exposure id.
-
-Equal pixels whose earlier file is gone are the same raw. While that file is there, the other one is only an edited copy.
-"""
+"""Follow a raw whose correction has changed its exposure id, or has left it only in an edited copy."""
 
 import asyncio
 import contextlib
 import time
 from collections.abc import Container
-from dataclasses import replace
 
 import structlog
 
-from rapid.base.runtime.lru_cache import LruCache
 from rapid.definitions.exposure.common_keys import has_rubin_headers
 from rapid.definitions.exposure.detector_files import split_uri
 from rapid.definitions.exposure.ids import exposure_id_to_day_obs
-from rapid.errors import NotFoundError, RawError, StoreError
-from rapid.head.arrival_queue import ArrivalQueue, RawSource
+from rapid.errors import RawError, StoreError
+from rapid.head.arrival_queue import ArrivalQueue
 from rapid.head.batch_tracker import BatchTracker
-from rapid.head.exposures import ArrivingExposure, EnqueuedRawsStore, RecentExposures
-from rapid.head.raw_update import RawKey, RawUpdate
+from rapid.head.exposures import ArrivingExposure, RecentExposures
+from rapid.head.raw_index import RawIndex
+from rapid.head.raw_update import RawUpdate
+from rapid.head.recorded_files import RecordedFiles
 from rapid.job_queue.models import WITHDRAWN_KEY, BatchKey, EventKind
 from rapid.job_queue.redo import remove_outdated_batch
-from rapid.outside.arrival.models import HeaderCorrected, RawHeader, RawVersion
-from rapid.outside.arrival.raw_relation import RawRelation, compare_raws, is_same_file, restore_version
-from rapid.stores.results.raw_changes import format_raw_key
+from rapid.outside.arrival.messages import make_arrival
+from rapid.outside.arrival.models import RawArrived, RawVersion
+from rapid.outside.arrival.raw_relation import restore_version
 from rapid.stores.results.raw_contents import EnqueuedRaws
+from rapid.stores.results.raw_copies import EditedCopy
 
 log = structlog.get_logger()
-
-MAX_COPIES = 2000
-"""Number of edited copies whose originals are watched. The others are compared again when a head starts."""
 
 MIN_INTERVAL_S = 5.0
 MAX_BUSY_FRACTION = 0.02
@@ -41,98 +36,66 @@ class Corrections:
     """Compares the arriving raws with the files that had their pixels before."""
 
     def __init__(
-        self, batches: BatchTracker, source: RawSource, exposures: RecentExposures, records: EnqueuedRawsStore
+        self, batches: BatchTracker, files: RecordedFiles, exposures: RecentExposures, index: RawIndex
     ) -> None:
         self._camera, self._job_queue, self._results = batches.camera, batches.job_queue, batches.results
-        self._read_header = getattr(source, "read_header", None)
+        self._files = files
         self._exposures = exposures
-        self._records = records
-        self._copies: LruCache[RawVersion, HeaderCorrected] = LruCache(MAX_COPIES)
-        """The edited copies, by their originals."""
-
-    async def prefer_originals(self, exposure: ArrivingExposure, record: EnqueuedRaws) -> None:
-        """Put the recorded file of a raw in the place of any copy that has arrived, unless that file is gone."""
-        for raw_key, version in list(exposure.unrecorded_versions.items()):
-            stored = record.contents.get(format_raw_key(raw_key))
-            if stored is None or not stored.uri or is_same_file(version, earlier := restore_version(stored, "")):
-                continue
-            relation = compare_raws(version, earlier)
-            original = None
-            with contextlib.suppress(RawError, StoreError):  # The copy can at least be read.
-                original = await asyncio.to_thread(self._find, earlier) if relation.has_same_pixels else None
-            if original is None:
-                continue
-
-            raw = original.select_by_uri(earlier.uri)
-            if raw.info.exposure_id != exposure.exposure_id:
-                continue  # It has been corrected itself.
-            if relation is not RawRelation.DUPLICATE:
-                self._watch(earlier, exposure, raw_key)
-            fingerprint_text = original.fingerprint_text
-            self._exposures.add(raw, content=replace(earlier, fingerprint_text=fingerprint_text))
+        self._index = index
 
     async def withdraw_former_ids(
         self, exposure: ArrivingExposure, record: EnqueuedRaws, *, busy: Container[int]
     ) -> None:
         """Withdraw any other exposure that had the raws of this one, unless it is ``busy`` with new arrivals."""
-        if has_rubin_headers(self._camera):
-            return  # Its ids do not follow from the start, and its simulators reuse pixels.
-        raw_key = min(exposure.unrecorded_versions, default=None)
-        fingerprint = raw_key and exposure.unrecorded_versions[raw_key].fingerprint
-        if not (raw_key and fingerprint and record.pixel_digest) or fingerprint.is_blank:
+        # The ids of Rubin's cameras do not follow from the start, and their simulators reuse pixels.
+        if has_rubin_headers(self._camera) or not exposure.unrecorded_versions:
+            return
+        version = exposure.unrecorded_versions[min(exposure.unrecorded_versions)]
+        fingerprint = version.fingerprint
+        if not (fingerprint and record.pixel_digest) or fingerprint.is_blank:
             return
 
         own_files = {split_uri(stored.uri)[0] for stored in record.contents.values()}
         digests = {record.pixel_digest, *fingerprint.digests}
-        twins = await asyncio.to_thread(self._records.list_twins, exposure.exposure_id, digests)
+        twins = await asyncio.to_thread(self._index.list_twins, exposure.exposure_id, digests)
         for twin_id, twin in twins.items():
             versions = [restore_version(stored, "") for stored in twin.contents.values()]
+            if await asyncio.to_thread(self._is_overtaken, version, versions):
+                await self._withdraw(exposure.exposure_id, record, successor=twin_id)
+                return
+
             others = [earlier for earlier in versions if split_uri(earlier.uri)[0] not in own_files]
-            remaining = await asyncio.to_thread(next, filter(self._is_there, others), None)
+            remaining = await asyncio.to_thread(next, filter(self._files.is_there, others), None)
             if remaining or twin_id in busy:
-                self._watch(remaining or versions[0], exposure, raw_key)
+                await asyncio.to_thread(self._index.add_copy, version, remaining or versions[0])
             else:
                 await self._withdraw(twin_id, twin, successor=exposure.exposure_id)
+
+    def _is_overtaken(self, version: RawVersion, twin_versions: list[RawVersion]) -> bool:
+        """Return whether a raw has changed again since it was read, and is now that of another exposure."""
+        return not self._files.is_there(version) and any(map(self._files.is_there, twin_versions))
 
     async def watch_originals(self, arrivals: ArrivalQueue) -> None:
         """Let edited copies arrive again once their originals are gone, as after a move to another disk."""
         while True:
             start_s = time.monotonic()
-            for earlier in list(self._copies):
-                is_gone = not await asyncio.to_thread(self._is_there, earlier)
-                copy = self._copies.pop(earlier, None) if is_gone else None
-                if copy is None or copy.content is None:
-                    continue
-                if await asyncio.to_thread(self._is_there, copy.content):  # Both may be archived.
-                    await arrivals.pending.put(copy)
+            with contextlib.suppress(StoreError):  # The next round tries again.
+                for edited in await asyncio.to_thread(self._index.list_copies):
+                    if arrival := await asyncio.to_thread(self._release_if_orphaned, edited):
+                        await arrivals.pending.put(arrival)
             await asyncio.sleep(max(MIN_INTERVAL_S, (time.monotonic() - start_s) / MAX_BUSY_FRACTION))
 
-    def _watch(self, earlier: RawVersion, exposure: ArrivingExposure, raw_key: RawKey) -> None:
-        if raw := exposure.raws.get(raw_key):
-            content = exposure.unrecorded_versions[raw_key]
-            self._copies[earlier] = HeaderCorrected(
-                uri=raw.uri, exposure_id=exposure.exposure_id, header=raw, content=content
-            )
-
-    def _find(self, earlier: RawVersion) -> RawHeader | None:
-        """Return the present header of a file if it still has its pixels. Raises `RawError` or `StoreError`."""
-        if self._read_header is None:
+    def _release_if_orphaned(self, edited: EditedCopy) -> RawArrived | None:
+        """Forget a copy whose original is gone, and return its arrival unless it is gone too."""
+        if self._files.is_there(restore_version(edited.original, "")):
             return None
-        try:
-            header: RawHeader = self._read_header(split_uri(earlier.uri)[0])
-        except NotFoundError:
-            return None
-        return header if compare_raws(header.make_version(earlier.uri), earlier).has_same_pixels else None
-
-    def _is_there(self, earlier: RawVersion) -> bool:
-        """Return whether a raw is not known to have left its file, or to have another start in it."""
-        if not earlier.uri:
-            return True
-        try:
-            header = self._find(earlier)
-        except (RawError, StoreError):
-            return True
-        return header is not None and compare_raws(header.make_version(earlier.uri), earlier) is not RawRelation.REDATED
+        copy, header = restore_version(edited.copy, ""), None
+        with contextlib.suppress(RawError):  # It arrives by itself when it has been mended.
+            header = self._files.find(copy)
+        self._index.remove_copy(copy.uri)
+        if header is None or header.fingerprint_text != copy.fingerprint_text:
+            return None  # If it has changed, it has arrived by itself.
+        return make_arrival(header.select_by_uri(copy.uri), copy)
 
     async def _withdraw(self, exposure_id: int, record: EnqueuedRaws, *, successor: int) -> None:
         summaries = await asyncio.to_thread(self._results.summary_versions, self._camera.name, exposure_id)
@@ -143,7 +106,7 @@ class Corrections:
 
         update = RawUpdate(record)
         update.give_up()
-        await asyncio.to_thread(self._records.put, exposure_id, update, successor=successor)
+        await asyncio.to_thread(self._index.put, exposure_id, update, successor=successor)
         self._exposures.forget(exposure_id)
         log.info("an exposure is withdrawn, because its raws were corrected", exposure_id=exposure_id, now=successor)
 

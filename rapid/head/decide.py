@@ -13,7 +13,7 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from rapid.base.runtime.mappings import drop_keys
-from rapid.board.control.models import ControlDocument, ControlState, SheddingPolicy, Timeouts
+from rapid.coordination.control.models import ControlDocument, ControlState, SheddingPolicy, Timeouts
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.models import ExposureInfo
 from rapid.definitions.patterns import PatternError, parse_pattern
@@ -174,7 +174,7 @@ class LoadShedder:
 
 @dataclass(frozen=True)
 class GatherTimeouts:
-    """The timeouts after which an exposure is summarised [ms]. `rapid.board.control.models.Timeouts` describes each."""
+    """The timeouts after which an exposure is summarised [ms]. `rapid.coordination.control.models.Timeouts` describes each."""
 
     gather_ms: int = 5_000
     regather_ms: int = 45_000

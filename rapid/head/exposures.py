@@ -1,33 +1,25 @@
-"""Remember the raws of each exposure: those that arrive (`RecentExposures`) and those enqueued (`EnqueuedRawsStore`).
+"""Collect the raws of the exposures that are arriving.
 
-`RecentExposures` is a bounded in-memory cache; Redis and the results store are authoritative. `EnqueuedRawsStore` is
-kept in the results store, so that a new head can skip processed raws and find raws that were replaced while no head ran.
+This is a bounded cache. The stored index (`rapid.head.raw_index`) says which file is the raw of each detector.
 """
 
-import asyncio
-import threading
 import time
-from collections import OrderedDict
-from collections.abc import Collection, Mapping
+from collections import OrderedDict, deque
+from collections.abc import Collection
 from dataclasses import dataclass, field, replace
 
-from rapid.base.runtime.lru_cache import LruCache
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.arrival_stamp import ArrivalStamp
 from rapid.definitions.exposure.detector_files import name_exposure_files
-from rapid.definitions.exposure.formats import parse_name
 from rapid.definitions.exposure.ids import chronological_key
 from rapid.definitions.exposure.models import ExposureInfo, ImageType
-from rapid.errors import RapidError
 from rapid.head.decide import ProcessingChoice
 from rapid.head.header_vote import HeaderVote
 from rapid.head.raw_update import RawKey, RawUpdate
-from rapid.outside.arrival.listing import find_detector_id
 from rapid.outside.arrival.models import RawHeader, RawVersion
 from rapid.stores.exclusions.decide import ExcludedComponents
 from rapid.stores.results.raw_changes import format_raw_key
-from rapid.stores.results.raw_contents import EnqueuedRaws, EnqueuedRawStore, StoredRawVersion
-from rapid.stores.results.store import ResultsStore
+from rapid.stores.results.raw_contents import EnqueuedRaws
 
 MAX_EXPOSURES = 400
 """Maximum number of exposures in memory, at about 70 kB each: four hours, and more than any sequence of flats."""
@@ -35,12 +27,6 @@ MAX_EXPOSURES = 400
 MAX_EXPOSURES_WITH_HEADERS = 40
 """Maximum number of exposures whose raws are kept with their headers, at 10 kB per raw. The raws of older exposures
 have all been enqueued, and a raw that arrives for one of them later is enqueued by itself."""
-
-MAX_TWINS = 3
-"""Number of other exposures with the same pixels above which these are a test pattern, and identify no raw."""
-
-N_CACHED_RECORDS = 64
-"""Number of exposures whose records are cached while the files of a folder are checked."""
 
 
 @dataclass
@@ -50,6 +36,8 @@ class ArrivingExposure:
     exposure_id: int
     first_arrival_s: float = field(default_factory=time.monotonic)
     """Time of its first arrival, on this process's monotonic clock [s]."""
+    unadmitted: deque[tuple[RawHeader, RawVersion | None]] = field(default_factory=deque)
+    """The files that have arrived, and are not yet compared with the index of raws."""
     raws: dict[RawKey, RawHeader] = field(default_factory=dict)
     """The raws with their headers. For an old exposure, only the latest arrivals are kept."""
 
@@ -92,12 +80,12 @@ class ArrivingExposure:
     @property
     def info(self) -> ExposureInfo | None:
         """Its metadata; None if only the list of sensors has arrived."""
-        return self.headers.info
+        return self.headers.info or (self.main_raw.info if self.main_raw else None)
 
     @property
     def main_raw(self) -> RawHeader | None:
-        """The raw that provides its metadata."""
-        return self.headers.winner
+        """The raw that provides its metadata. The first arrival stands in while none is admitted."""
+        return self.headers.winner or (self.unadmitted[0][0] if self.unadmitted else None)
 
     def list_finished_before(self, pipeline: str) -> frozenset[int]:
         """Return the detectors that had results of a pipeline before its batch was enqueued."""
@@ -204,81 +192,3 @@ class RecentExposures:
             )
             for exposure_id in evictable[: len(self._by_id) - MAX_EXPOSURES]:
                 del self._by_id[exposure_id]
-
-
-class EnqueuedRawsStore:
-    """The record of enqueued raws in the results store."""
-
-    def __init__(self, camera: Camera, results: ResultsStore) -> None:
-        self._camera = camera
-        self._raw_contents_store = EnqueuedRawStore(results.engine)
-        self._completed_cache: LruCache[int, Mapping[str, StoredRawVersion]] = LruCache(N_CACHED_RECORDS)
-        self._lock = threading.Lock()
-
-    def is_processed(self, version: RawVersion) -> bool:
-        """Return whether this version of a raw was enqueued and its exposure is fully processed. Blocks on the database."""
-        parsed_name = parse_name(version.uri, self._camera)
-        if parsed_name is None or parsed_name.exposure_id is None:
-            return False
-        completed_contents = self._get_if_complete(parsed_name.exposure_id)
-        detector = find_detector_id(parsed_name, self._camera)
-        # The name of a multi-detector file has no detector, so compare its size and time with those of all detectors.
-        enqueued_raws = (
-            completed_contents.values()
-            if detector is None
-            else [completed_contents.get(format_raw_key((detector, parsed_name.is_guider)))]
-        )
-        return (version.size_bytes, version.mtime_or_etag) in {
-            (stored.size_bytes, stored.version_tag) for stored in enqueued_raws if stored is not None
-        }
-
-    def _get_if_complete(self, exposure_id: int) -> Mapping[str, StoredRawVersion]:
-        """Return the fingerprints of an exposure's raws if it is fully processed, and an empty mapping otherwise."""
-        with self._lock:
-            if exposure_id not in self._completed_cache:
-                try:
-                    enqueued_raws = self._raw_contents_store.get(self._camera.name, exposure_id)
-                    complete = None
-                    if enqueued_raws.pipelines:
-                        complete = self._raw_contents_store.complete_pipelines(
-                            self._camera.name, exposure_id, revision=enqueued_raws.changes.revision
-                        )
-                except RapidError:
-                    return {}  # the raw is then read again, which is harmless
-                self._completed_cache[exposure_id] = (
-                    enqueued_raws.contents if complete and enqueued_raws.pipelines <= complete else {}
-                )
-            return self._completed_cache[exposure_id]
-
-    def list_enqueued_in_night(self, day_obs: int) -> dict[int, EnqueuedRaws]:
-        """Return the enqueued raws of an observing day, by exposure id. Blocks on the database."""
-        return self._raw_contents_store.of_night(self._camera.name, day_obs)
-
-    async def read(self, exposure: ArrivingExposure) -> EnqueuedRaws:
-        """Return the record of an exposure."""
-        if exposure.enqueued_record is None:
-            read = self._raw_contents_store.get_with_uris
-            exposure.enqueued_record = await asyncio.to_thread(read, self._camera.name, exposure.exposure_id)
-        return exposure.enqueued_record
-
-    async def write(self, exposure: ArrivingExposure, update: RawUpdate) -> None:
-        """Store the record of an exposure. That comes before its jobs, which look their raws up in it."""
-        if update.record != exposure.enqueued_record:
-            await asyncio.to_thread(self.put, exposure.exposure_id, update)
-        exposure.enqueued_record = update.record
-
-    def list_twins(self, exposure_id: int, digests: Collection[str]) -> dict[int, EnqueuedRaws]:
-        """Return the records of the other exposures with the pixels of one, by id. Blocks on the database."""
-        store, name = self._raw_contents_store, self._camera.name
-        twins = set(store.find_by_pixels(name, digests)) - {exposure_id}
-        return {twin: store.get_with_uris(name, twin) for twin in twins} if len(twins) <= MAX_TWINS else {}
-
-    def put(self, exposure_id: int, update: RawUpdate, *, successor: int | None = None) -> None:
-        """Store the record of an exposure, as `EnqueuedRawStore.put` does. Blocks on the database."""
-        withdrawn = update.withdrawn_detectors
-        self._raw_contents_store.put(
-            self._camera.name, exposure_id, update.record, withdrawn_detectors=withdrawn, successor=successor
-        )
-        if update.record.changes.revision:
-            with self._lock:
-                self._completed_cache[exposure_id] = {}

@@ -7,39 +7,44 @@ when another head has become the leader (`RefusedError`).
 
 import asyncio
 import time
-from datetime import UTC, datetime, timedelta
+from datetime import timedelta
 from typing import Any
 
 import structlog
 
+from rapid.base.runtime.clock import utc_now
 from rapid.base.runtime.outage import Outage
-from rapid.base.runtime.progress import Progress, Stage
+from rapid.base.runtime.progress import Stage, StageProgress
 from rapid.base.runtime.tasks import cancel
-from rapid.board.requests.models import PROMPT
+from rapid.coordination.requests.models import PROMPT
 from rapid.definitions.exposure.arrival_stamp import ArrivalStamp
+from rapid.definitions.exposure.expected_detectors import awaited_detectors
 from rapid.definitions.exposure.ids import chronological_key
 from rapid.definitions.exposure.models import ExposureInfo
 from rapid.definitions.exposure.naming import split_stand_in_uri
 from rapid.definitions.pipeline.models import PipelineRegistry
 from rapid.definitions.pipeline.store import load_pipeline, reads_guider_files
 from rapid.errors import BadRecordError, RapidError, RawError, RefusedError, StoreError, WrongCameraError
-from rapid.head.arrival_queue import MAX_WAITING_RAWS, ArrivalQueue, RawSource
-from rapid.head.batch_plans import BatchPlan, expected_detectors, plan_batches
+from rapid.head.admission import RawAdmission
+from rapid.head.arrival_queue import MAX_WAITING_RAWS, ArrivalQueue, HeadSource
+from rapid.head.batch_plans import BatchPlan, plan_batches
 from rapid.head.batch_specs import ExposureToPost
 from rapid.head.batch_tracker import BatchTracker, StoredBatch
 from rapid.head.camera_clock import CameraClock, get_modification_time
 from rapid.head.chooser import ProcessingChooser
 from rapid.head.corrections import Corrections
 from rapid.head.decide import ProcessingChoice
-from rapid.head.exposures import ArrivingExposure, EnqueuedRawsStore, RecentExposures
+from rapid.head.exposures import ArrivingExposure, RecentExposures
 from rapid.head.metrics import HeadMetrics
 from rapid.head.quarantine import Quarantine
+from rapid.head.raw_index import RawIndex
 from rapid.head.raw_update import RawUpdate
+from rapid.head.recorded_files import RecordedFiles
 from rapid.head.requests.open_requests import OpenRequests
 from rapid.head.retake_notes import RetakeNotes
 from rapid.job_queue.models import WITHDRAWN_KEY, BatchKey, BatchSpec, EventKind, PostReceipt
 from rapid.job_queue.redo import remove_outdated_batch
-from rapid.outside.arrival.arrival_filter import format_uri, make_quarantine
+from rapid.outside.arrival.messages import format_uri, make_quarantine
 from rapid.outside.arrival.models import (
     Arrival,
     ExpectedSensors,
@@ -76,14 +81,14 @@ class FanOut:
     def __init__(
         self,
         batches: BatchTracker,
-        raw_source: RawSource,
+        raw_source: HeadSource,
         registry: PipelineRegistry,
         *,
         exposures: RecentExposures,
         chooser: ProcessingChooser,
         camera_clock: CameraClock,
         requests: OpenRequests,
-        enqueued_raws: EnqueuedRawsStore,
+        enqueued_raws: RawIndex,
         batch_wait_s: float,
         metrics: HeadMetrics,
     ) -> None:
@@ -98,12 +103,14 @@ class FanOut:
         self._requests = requests
         self._retake_notes = RetakeNotes(batches)
         self._enqueued_raws = enqueued_raws
-        self._corrections = Corrections(batches, raw_source, exposures, enqueued_raws)
+        files = RecordedFiles(raw_source)
+        self._admission = RawAdmission(enqueued_raws, files, exposures)
+        self._corrections = Corrections(batches, files, exposures, enqueued_raws)
         self._batches = batches
         self._batch_wait_s = batch_wait_s
         self._metrics = metrics
         self._quarantine = Quarantine(batches.camera, batches.job_queue, batches.results, exposures, metrics)
-        self._unreadable_raws: dict[str, RawQuarantined] = {}
+        self._raws_to_quarantine: dict[str, RawQuarantined] = {}
         """Raws to quarantine once no exposure waits to be enqueued, by URI."""
         self._waiting_exposures: dict[int, list[float]] = {}
         """Arrival times of the raws of each exposure that waits to be enqueued, by exposure id [s, monotonic clock]."""
@@ -119,9 +126,9 @@ class FanOut:
 
     async def _enqueue_arrivals(self, arrivals: ArrivalQueue) -> None:
         outage = Outage("exposures cannot be enqueued", longest_s=MAX_BACKOFF_S)
-        progress = Progress(Stage.ENQUEUING)
+        progress = StageProgress(Stage.ENQUEUING)
         while True:
-            if not self._waiting_exposures and not self._unreadable_raws:
+            if not self._waiting_exposures and not self._raws_to_quarantine:
                 for arrival in await arrivals.read_burst(self._batch_wait_s):
                     await self._add_arrival(arrival)
             while not arrivals.pending.empty() and self._n_waiting_raws < MAX_WAITING_RAWS:
@@ -141,31 +148,31 @@ class FanOut:
             now_s = time.monotonic()
             for arrived_s in arrival_times_s:
                 self._metrics.dispatch_seconds.observe(now_s - arrived_s)
-        elif self._unreadable_raws:
-            uri = next(iter(self._unreadable_raws))
-            await self._quarantine.add(self._unreadable_raws[uri])
-            del self._unreadable_raws[uri]
+        elif self._raws_to_quarantine:
+            uri = next(iter(self._raws_to_quarantine))
+            await self._quarantine.add(self._raws_to_quarantine[uri])
+            del self._raws_to_quarantine[uri]
 
     @property
     def _n_waiting_raws(self) -> int:
-        return sum(map(len, self._waiting_exposures.values())) + len(self._unreadable_raws)
+        return sum(map(len, self._waiting_exposures.values())) + len(self._raws_to_quarantine)
 
     async def _add_arrival(self, arrival: Arrival) -> None:
         """Add an arrival to its exposure and mark the exposure for enqueueing."""
         if isinstance(arrival, RawQuarantined):
-            self._unreadable_raws[arrival.uri] = arrival
+            self._raws_to_quarantine[arrival.uri] = arrival
         elif isinstance(arrival, ExpectedSensors):
             exposure = self._exposures.get(arrival.exposure_id)
             exposure.read_out_names, exposure.sensor_list_uri = arrival.detector_names, arrival.uri
             if exposure.raws:
                 self._waiting_exposures.setdefault(exposure.exposure_id, [])
         elif isinstance(arrival, HeaderCorrected):
-            self._exposures.add(arrival.header, content=arrival.content)
+            self._exposures.get(arrival.exposure_id).unadmitted.append((arrival.header, None))
             self._waiting_exposures.setdefault(arrival.exposure_id, [])
         else:
             raw = await self._read_header_or_quarantine(arrival)
             if raw is not None:
-                self._exposures.add(raw, content=arrival.content)
+                self._exposures.get(raw.info.exposure_id).unadmitted.append((raw, arrival.content))
                 self._waiting_exposures.setdefault(raw.info.exposure_id, []).append(arrival.arrived_monotonic_s)
 
     async def _read_header_or_quarantine(self, arrival: RawArrived) -> RawHeader | None:
@@ -186,7 +193,7 @@ class FanOut:
             if is_quarantined and not await self._quarantine.release(quarantined_uri, raw):
                 return None
         self._metrics.arrivals.inc()
-        self._unreadable_raws.pop(uri, None)
+        self._raws_to_quarantine.pop(uri, None)
         return raw
 
     async def _enqueue_or_quarantine(self, exposure: ArrivingExposure) -> None:
@@ -203,16 +210,19 @@ class FanOut:
         except Exception as error:
             log.exception("exposure cannot be enqueued", exposure_id=exposure.exposure_id)
             raw_error = RawError(f"its exposure cannot be enqueued: {type(error).__name__}: {error}")
-        for raw in exposure.raws.values():
+        for raw in (*exposure.raws.values(), *(raw for raw, _ in exposure.unadmitted)):
             await self._quarantine.add(make_quarantine(raw.uri, raw_error, None))
+        exposure.unadmitted.clear()
 
     async def _enqueue(self, exposure: ArrivingExposure) -> None:
         """Record the raws of an exposure, and then enqueue its batches or add to existing ones."""
         record = await self._enqueued_raws.read(exposure)
-        await self._corrections.prefer_originals(exposure, record)
+        while exposure.unadmitted:
+            if quarantined := await self._admission.admit_next(exposure, record):
+                self._raws_to_quarantine[quarantined.uri] = quarantined
         update = exposure.compare_with(record)
         info = exposure.info
-        if info is None:
+        if info is None or not exposure.raws:
             return
 
         await self._recover_history(exposure, info)
@@ -269,7 +279,7 @@ class FanOut:
             exposure.list_raws_as(info.image_type),
             camera=self._camera,
             registry=self._registry,
-            expected=expected_detectors(self._camera, read_out_names=exposure.read_out_names),
+            expected=awaited_detectors(self._camera, read_out_names=exposure.read_out_names),
             backlog_reasons=choice.backlog_reasons,
             excluded=choice.excluded,
             pipelines=choice.pipelines,
@@ -336,7 +346,7 @@ class FanOut:
             info,
             modified_at=get_modification_time(version),
             size_bytes=version.size_bytes if version else 0,
-            now=datetime.now(UTC) - timedelta(seconds=time.monotonic() - exposure.first_arrival_s),
+            now=utc_now() - timedelta(seconds=time.monotonic() - exposure.first_arrival_s),
         )
 
     async def _get_choice(self, exposure: ArrivingExposure, info: ExposureInfo) -> ProcessingChoice:
@@ -351,7 +361,7 @@ class FanOut:
                 header,
                 age_s=time.monotonic() - exposure.first_arrival_s,
                 excluded=exclusions.detectors,
-                expected=expected_detectors(self._camera, read_out_names=exposure.read_out_names),
+                expected=awaited_detectors(self._camera, read_out_names=exposure.read_out_names),
                 is_requested=self._requests.requires_all_detectors(info),
             )
         return exposure.choice

@@ -2,12 +2,12 @@
 
 import asyncio
 import contextlib
-from datetime import UTC, datetime
 
 import structlog
 
+from rapid.base.runtime.clock import utc_now
 from rapid.base.runtime.mappings import select_keys
-from rapid.board.requests.models import PROMPT
+from rapid.coordination.requests.models import PROMPT
 from rapid.definitions.camera.models import Camera
 from rapid.errors import (
     NOT_A_RAW_CODES,
@@ -100,7 +100,7 @@ class Quarantine:
             size_bytes=raw.size_bytes,
             exposure=raw.exposure_id,
             detector=detector,
-            quarantined_at=datetime.now(UTC),
+            quarantined_at=utc_now(),
         )
         try:
             await asyncio.to_thread(self._results.put_quarantine, record)

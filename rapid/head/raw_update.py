@@ -40,7 +40,7 @@ class RawUpdate:
         key = format_raw_key(raw_key)
         stored = self.record.contents.get(key)
         relation = compare_raws(version, restore_version(stored, version.uri) if stored else None)
-        if relation in {RawRelation.PROCESSED_COPY, RawRelation.SUPERSEDED}:
+        if relation.is_overruled:
             return relation
 
         if relation.outdates_results:

@@ -1,10 +1,10 @@
 """Note in the night log that an exposure was taken again."""
 
 import asyncio
-from datetime import UTC, datetime
 
 import structlog
 
+from rapid.base.runtime.clock import utc_now
 from rapid.base.runtime.lru_cache import LruCache
 from rapid.definitions.exposure.models import ExposureInfo
 from rapid.errors import BadRecordError, NotFoundError, RefusedError
@@ -43,7 +43,7 @@ class RetakeNotes:
                 self._camera.name,
                 info.day_obs,
                 author=SYSTEM_AUTHOR,
-                now=datetime.now(UTC),
+                now=utc_now(),
                 text=text,
                 exposure_id=info.exposure_id,
                 replaces=entry_id,

@@ -14,27 +14,28 @@ from typing import Any
 import structlog
 
 from rapid.base.runtime.outage import Outage
-from rapid.base.runtime.progress import Progress, Stage
+from rapid.base.runtime.progress import Stage, StageProgress
 from rapid.base.runtime.served_metrics import get_served_metrics
 from rapid.base.runtime.tasks import cancel, run_unless_set
-from rapid.board.control.store import AsyncControlStore
-from rapid.board.health.self_check import SelfCheck
+from rapid.coordination.control.store import AsyncControlStore
+from rapid.coordination.health.self_check import SelfCheck
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.pipeline.models import PipelineRegistry
 from rapid.errors import RefusedError, StoreError
-from rapid.head.arrival_queue import ArrivalQueue, RawSource
+from rapid.head.arrival_queue import ArrivalQueue, HeadSource
 from rapid.head.camera_clock import CameraClock
 from rapid.head.chooser import ControlSource, ProcessingChooser
 from rapid.head.decide import GatherTimeouts
-from rapid.head.exposures import EnqueuedRawsStore
 from rapid.head.fan_out import MAX_BACKOFF_S, FanOut
 from rapid.head.metrics import HeadMetrics
+from rapid.head.raw_index import RawIndex
 from rapid.head.services.protocol import LeaderContext, ServiceSettings
 from rapid.head.services.registry import SERVICES
 from rapid.job_queue.address_watch import count_moves
 from rapid.job_queue.client import AsyncJobQueue
 from rapid.job_queue.data_loss import read_data_id, record_data_loss
 from rapid.job_queue.leadership import Leadership
+from rapid.job_queue.rebuild import rebuild_if_outdated
 from rapid.stores.results.newest import read_latest_summaries
 from rapid.stores.results.store import ResultsStore
 
@@ -75,14 +76,14 @@ class Head:
         camera: Camera,
         job_queue: AsyncJobQueue,
         results: ResultsStore,
-        source: RawSource,
+        source: HeadSource,
         registry: PipelineRegistry,
         *,
         leader_ttl_s: float = 3.0,
         batch_wait_s: float = 0.02,
         control: ControlSource | None = None,
         timeouts: GatherTimeouts | None = None,
-        enqueued_raws: EnqueuedRawsStore | None = None,
+        enqueued_raws: RawIndex | None = None,
         metrics: HeadMetrics | None = None,
         services: ServiceSettings | None = None,
         self_check: SelfCheck | None = None,
@@ -97,11 +98,11 @@ class Head:
         self._batch_wait_s = batch_wait_s
         self._control_source = control or AsyncControlStore(job_queue.connection, camera, registry)
         self._timeouts = timeouts or GatherTimeouts()
-        self._enqueued_raws = enqueued_raws or EnqueuedRawsStore(camera, results)
+        self._enqueued_raws = enqueued_raws or RawIndex(camera, results)
         self._metrics = metrics or get_served_metrics(HeadMetrics)
         self._settings = services or ServiceSettings()
         self._self_check = self_check or SelfCheck()
-        self._progress = Progress(Stage.LEADING)
+        self._progress = StageProgress(Stage.LEADING)
         self._known_data: tuple[bytes, int] | None = None
         self.ready = asyncio.Event()
 
@@ -116,6 +117,7 @@ class Head:
                     if not self.ready.is_set():
                         await self._job_queue.load_lua_functions()
                         self.ready.set()
+                    await self._job_queue.execute(rebuild_if_outdated)
                     await self._notice_data_loss()
                     if self._self_check.fault:
                         await run_unless_set(stop, work=self._self_check.wait_until_sound())

@@ -1,8 +1,9 @@
 """Say which work on a night the results store still lacks, so that nobody takes its grades for final."""
 
 from collections.abc import Iterable
-from datetime import UTC, datetime, timedelta
+from datetime import timedelta
 
+from rapid.base.runtime.clock import utc_now
 from rapid.base.text.name_lists import join_first
 from rapid.base.text.plain_text import one_line
 from rapid.base.text.plurals import pluralize
@@ -53,11 +54,11 @@ def describe_not_redone(results: ResultsStore, camera: str, days: Iterable[int])
 def _list_unbuilt_masters(results: ResultsStore, camera: Camera, summaries: list[ExposureSummary]) -> list[str]:
     planner = BuildPlanner(results, camera, default_pipeline_registry())
     signatures = {(summary.exposure, summary.pipeline): summary.control.get(INPUTS_KEY) for summary in summaries}
-    tomorrow = datetime.now(UTC) + timedelta(days=1)  # By then, every sequence is over.
+    tomorrow = utc_now() + timedelta(days=1)  # By then, every sequence is over.
     kinds = set()
     for sequence in planner.find_sequences(summaries, now=tomorrow):
         key = make_build_key(sequence)
-        signature = signatures.get((key.exposure_id, key.pipeline), "")  # Earlier releases have recorded none.
+        signature = signatures.get((key.exposure_id, key.pipeline), "")  # A stored batch may have none.
         is_missing = sequence.kind in COMPARED_KINDS and signature not in {None, sequence.signature}
         is_due = is_missing and sequence.is_complete and not planner.is_built_on_request(sequence)
         if is_due and planner.plan_build(sequence) is not None:

@@ -11,8 +11,8 @@ from rapid.base.http.access import Access, Principal
 from rapid.base.http.body_limit import read_request_body
 from rapid.base.http.error_responses import UnauthorizedError, get_http_status
 from rapid.base.text.json_text import describe_json_error, load_json
-from rapid.board.next_visit.announcements import VisitAnnouncements
-from rapid.board.next_visit.models import NextVisit, NextVisitCanceled, extract_messages, is_for_camera
+from rapid.coordination.next_visit.announcements import VisitAnnouncements
+from rapid.coordination.next_visit.models import NextVisit, NextVisitCanceled, extract_messages, is_for_camera
 from rapid.errors import RapidError, StoreError
 
 log = structlog.get_logger()

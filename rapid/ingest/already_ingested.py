@@ -6,7 +6,7 @@ two steps, the next process must still find the raw and announce it, so that no 
 """
 
 import threading
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from datetime import UTC, datetime, timedelta
 from typing import Any
 
@@ -55,6 +55,10 @@ class IngestedFiles:
         self._sizes_by_exposure: LruCache[int, _FileSizes] = LruCache(CACHE_SIZE)
         self._lock = threading.Lock()
         self._butler: Any = None
+
+    def find_among(self, raws: Sequence[RawVersion]) -> set[RawVersion]:
+        """Return those of some files that the repository `contains`."""
+        return set(filter(self.contains, raws))
 
     def contains(self, raw: RawVersion) -> bool:
         """Return whether a file is ingested, unchanged and announced; False if that is unknown."""

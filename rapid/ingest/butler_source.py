@@ -21,7 +21,7 @@ from rapid.errors import ConfigurationError, NotFoundError, RapidError, RawError
 from rapid.ingest import store
 from rapid.ingest.inspect_raw import inspect_raw
 from rapid.job_queue.client import AsyncJobQueue
-from rapid.outside.arrival.arrival_filter import ArrivalFilter, make_quarantine
+from rapid.outside.arrival.messages import make_arrival, make_quarantine
 from rapid.outside.arrival.models import Arrival, RawHeader, RawVersion
 from rapid.outside.butler.lazy_import import close_butler, daf_butler
 from rapid.outside.butler.raws import find_raws, read_uris
@@ -74,7 +74,6 @@ class ButlerSource:
         self._run = run
         self._n_days = n_days
         self._full_query_interval_s = sweep_s
-        self._arrival_filter = ArrivalFilter()
         self._butler: Any = None
 
     async def arrivals(self) -> AsyncIterator[Arrival]:
@@ -82,7 +81,6 @@ class ButlerSource:
 
         Every call starts again with all raws. It keeps retrying while the repository or Redis does not respond.
         """
-        self._arrival_filter = ArrivalFilter()
         seen_uris: set[str] = set()
         loop = asyncio.get_running_loop()
         butler_thread = ThreadPoolExecutor(1, thread_name_prefix="butler")
@@ -168,7 +166,7 @@ class ButlerSource:
         except StoreError as error:
             log.info("a raw of the repository cannot be read at present", uri=uri, error=error.message)
             return uri
-        return self._arrival_filter.admit(header, RawVersion(uri, size, str(size)))
+        return make_arrival(header, RawVersion(uri, size, str(size)))
 
     def _query(self, exposures: Iterable[int] | None) -> list[str]:
         """Return the URIs of raws, of some exposures or of the newest days, newest exposure first."""

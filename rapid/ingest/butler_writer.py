@@ -16,7 +16,7 @@ from rapid.ingest.files import FileHandler, FileRule, FoundFile, fill_template, 
 from rapid.ingest.inspect_raw import inspect_raw, read_size
 from rapid.ingest.models import FinalState, IngestItem
 from rapid.outside.butler.files import PlainFile, ingest_file
-from rapid.outside.butler.raws import IngestResult, RawDatasets, RawFile, TransferMode
+from rapid.outside.butler.raws import IngestResult, RawDatasets, RawToIngest, TransferMode
 from rapid.outside.butler.repository import Repository
 
 log = structlog.get_logger()
@@ -139,7 +139,7 @@ class ButlerWriter:
         if not items:
             return []
         files = [
-            RawFile(item.uri, item.header.info, item.size_bytes or 0, replaces=item.replaces)
+            RawToIngest(item.uri, item.header.info, item.size_bytes or 0, replaces=item.replaces)
             for item in items
             if item.header is not None
         ]

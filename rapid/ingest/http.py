@@ -10,7 +10,7 @@ from dataclasses import dataclass
 from typing import Any
 
 import structlog
-from fastapi import APIRouter, HTTPException, Request
+from fastapi import APIRouter, Depends, HTTPException, Request
 from pydantic import ValidationError
 
 from rapid.base.http.access import extract_secret, make_wrong_secret_error
@@ -20,7 +20,7 @@ from rapid.definitions.camera.models import Camera
 from rapid.errors import StoreError
 from rapid.ingest import store
 from rapid.ingest.files import FileRule, find_rule
-from rapid.ingest.models import KafkaRecord
+from rapid.ingest.models import UNPROTECTED_REASON, KafkaRecord
 from rapid.job_queue.client import AsyncJobQueue
 from rapid.outside.arrival.bucket import notify_buckets
 from rapid.outside.arrival.decide import FileKind, classify_file
@@ -78,6 +78,7 @@ class NotificationEndpoint:
         self._job_queue = job_queue
         self._settings = settings
         self._watched_buckets = list_buckets(source)
+        self.has_secret = bool(settings.secret)
 
     async def accept(self, body: bytes | str, *, given: str = "") -> NotificationReceipt:
         """Accept one notification. ``given`` is the secret from the request's header, if it has one.
@@ -165,9 +166,16 @@ def _extract_notification(record: Any) -> str | None:
     return json.dumps(value) if isinstance(value, dict) else value if isinstance(value, str) else None
 
 
-def ingest_router(endpoint: NotificationEndpoint) -> APIRouter:
-    """Return the routes ``POST /notify`` (one notification) and ``POST /records`` (a batch)."""
-    router = APIRouter()
+def ingest_router(endpoint: NotificationEndpoint, *, allows_no_secret: bool = False) -> APIRouter:
+    """Return the routes ``POST /notify`` (one notification) and ``POST /records`` (a batch).
+
+    Parameters
+    ----------
+    allows_no_secret
+        Whether an endpoint without a secret takes everybody's notifications. Otherwise it takes none.
+    """
+    is_open = endpoint.has_secret or allows_no_secret
+    router = APIRouter(dependencies=[] if is_open else [Depends(_refuse_notification)])
 
     @router.post("/notify")
     async def notify(request: Request) -> dict[str, int]:
@@ -180,6 +188,11 @@ def ingest_router(endpoint: NotificationEndpoint) -> APIRouter:
         return await _handle_request(endpoint.accept_batch, request, MAX_RECORDS_BYTES)
 
     return router
+
+
+async def _refuse_notification() -> None:
+    log.warning("a notification is refused", reason=UNPROTECTED_REASON)
+    raise HTTPException(403, UNPROTECTED_REASON)
 
 
 async def _handle_request(accept: Any, request: Request, limit: int) -> dict[str, int]:

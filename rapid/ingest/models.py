@@ -9,6 +9,11 @@ from pydantic import BaseModel, ConfigDict, Field
 
 from rapid.outside.arrival.models import RawHeader
 
+UNPROTECTED_REASON = (
+    "notifications over HTTP need a secret: set RAPID_INGEST_SECRET and give it to the senders, or set "
+    "RAPID_INGEST_WITHOUT_SECRET=true to accept anybody's"
+)
+
 
 @dataclass(frozen=True)
 class QueueEntry:

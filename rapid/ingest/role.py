@@ -30,7 +30,7 @@ from rapid.ingest.metrics import IngestMetrics
 from rapid.ingest.models import FinalState, IngestItem, IngestStatus
 from rapid.ingest.other_files import NonRawFileSource
 from rapid.ingest.outcomes import OutcomeRecorder
-from rapid.ingest.sources import RawSource, follow_source, read_list
+from rapid.ingest.sources import IngestSource, follow_source, read_list
 from rapid.job_queue.client import AsyncJobQueue
 from rapid.redaction import hide_known_secrets
 
@@ -86,7 +86,7 @@ class Ingester:
         writer: ButlerWriter,
         *,
         repository: str,
-        sources: Sequence[RawSource] = (),
+        sources: Sequence[IngestSource] = (),
         non_raw_sources: Sequence[NonRawFileSource] = (),
         queues: Sequence[store.QueueKeys] = (),
         policy: RetryPolicy | None = None,

@@ -7,10 +7,12 @@ from typing import Protocol
 
 import structlog
 
+from rapid.errors import UnsupportedFormatError
 from rapid.ingest import store
 from rapid.ingest.inbox import IngestQueue
 from rapid.ingest.models import FailedFileRecord, IngestItem, QueueEntry
 from rapid.job_queue.client import AsyncJobQueue
+from rapid.outside.arrival.copies import KeptRaws
 from rapid.outside.arrival.models import Arrival, RawArrived, RawQuarantined
 
 log = structlog.get_logger()
@@ -22,7 +24,7 @@ MAX_SHOWN_BYTES = 1024
 """Maximum length of an invalid list entry that is kept in its failure record."""
 
 
-class RawSource(Protocol):
+class IngestSource(Protocol):
     """Reports the raw files that arrive in a directory or bucket."""
 
     def arrivals(self) -> AsyncIterator[Arrival]:
@@ -31,7 +33,7 @@ class RawSource(Protocol):
 
 
 async def follow_source(
-    source: RawSource, inbox: IngestQueue, quarantine: Callable[[RawQuarantined], Awaitable[None]]
+    source: IngestSource, inbox: IngestQueue, quarantine: Callable[[RawQuarantined], Awaitable[None]]
 ) -> None:
     """Put the raws of a source into the inbox, until cancelled.
 
@@ -40,18 +42,21 @@ async def follow_source(
     quarantine
         Called with raws that cannot be read.
     """
-    async for arrival in source.arrivals():
-        if isinstance(arrival, RawQuarantined):
-            await quarantine(arrival)
-        elif isinstance(arrival, RawArrived):
-            item = IngestItem(
-                arrival.uri,
-                arrived_s=arrival.arrived_monotonic_s,
-                size_bytes=arrival.size_bytes,
-                header=arrival.header,
-                replaces=arrival.replaces is not None,
-            )
-            await inbox.put(item)
+    kept_raws = KeptRaws()
+    async for reported in source.arrivals():
+        for arrival in kept_raws.admit(reported):
+            if isinstance(arrival, RawQuarantined):
+                if arrival.code != UnsupportedFormatError.code:  # Other files than raws have rules of their own.
+                    await quarantine(arrival)
+            elif isinstance(arrival, RawArrived):
+                item = IngestItem(
+                    arrival.uri,
+                    arrived_s=arrival.arrived_monotonic_s,
+                    size_bytes=arrival.size_bytes,
+                    header=arrival.header,
+                    replaces=arrival.replaces is not None,
+                )
+                await inbox.put(item)
 
 
 async def read_list(

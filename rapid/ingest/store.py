@@ -11,7 +11,6 @@ from dataclasses import dataclass
 
 from pydantic import ValidationError
 
-from rapid.base.text.stored_records import read_record
 from rapid.ingest.models import FailedFileRecord, IngestedMessage, IngestStatus
 from rapid.job_queue.redis_operation import Command, RedisOperation, decode_pairs, follow_stream, read_newest_id
 
@@ -115,7 +114,7 @@ def get_statuses(prefix: str) -> RedisOperation[list[IngestStatus]]:
         if text is None:
             continue
         try:
-            statuses.append(read_record(IngestStatus, text))
+            statuses.append(IngestStatus.model_validate_json(text))
         except ValidationError:
             continue  # written by another version
     return statuses
@@ -209,7 +208,7 @@ def follow_ingested(
     ):
         name = entry_id.decode()
         try:
-            message = read_record(IngestedMessage, decode_pairs(fields_and_values).get(b"data", b""))
+            message = IngestedMessage.model_validate_json(decode_pairs(fields_and_values).get(b"data", b""))
         except ValidationError:
             continue  # written by another version
         messages.append((name, message.model_copy(update={"at_ms": int(name.partition("-")[0])})))
@@ -237,7 +236,7 @@ def get_failed_files(prefix: str) -> RedisOperation[list[FailedFileRecord]]:
     records = []
     for text in fields_and_values[1::2]:
         try:
-            records.append(read_record(FailedFileRecord, json.loads(text)))
+            records.append(FailedFileRecord.model_validate(json.loads(text)))
         except (ValidationError, ValueError):
             continue  # written by another version
     return sorted(records, key=lambda record: record.at, reverse=True)

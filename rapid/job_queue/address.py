@@ -19,7 +19,6 @@ from redis.backoff import NoBackoff
 from redis.credentials import CredentialProvider
 
 from rapid.base.runtime.rotated_logins import read_rotated_url
-from rapid.base.text.plain_text import strip_credentials
 from rapid.errors import ConfigurationError
 from rapid.redaction import remember_url
 
@@ -67,6 +66,12 @@ def parse_redis_url(url: str) -> tuple[str, ...]:
     return urls
 
 
+def _name_server(url: str) -> tuple[str, str, str]:
+    """Return the scheme, hosts and path of a URL. A login may precede the hosts, or be in the query."""
+    parts = _split(url)
+    return parts.scheme, parts.netloc.rpartition("@")[2], parts.path
+
+
 class RotatedLogin(CredentialProvider):
     """Gives each new connection the login that the URL's file has now, because a site may rotate it while roles run.
 
@@ -85,9 +90,7 @@ class RotatedLogin(CredentialProvider):
         """Return the password, after the user name if there is one."""
         with contextlib.suppress(ConfigurationError):
             present = parse_redis_url(read_rotated_url("RAPID_REDIS_URL_FILE"))
-            self._url = next(
-                (url for url in present if strip_credentials(url) == strip_credentials(self._url)), self._url
-            )
+            self._url = next((url for url in present if _name_server(url) == _name_server(self._url)), self._url)
 
         parts = _split(self._url)
         is_sentinel = parts.scheme.endswith(SENTINEL_SUFFIX)

@@ -55,8 +55,6 @@ class JobQueue(JobQueueCommands, BlockingSession):
         """Load this release's Lua functions into the server. Other methods also do this when necessary."""
         self._connection.load_library()
 
-    load = load_lua_functions  # the former name
-
     def execute(
         self, operation: Callable[Concatenate[str, P], RedisOperation[T]], *args: P.args, **kwargs: P.kwargs
     ) -> T:
@@ -80,8 +78,6 @@ class AsyncJobQueue(JobQueueCommands, AsyncSession):
     async def load_lua_functions(self) -> None:
         """Load this release's Lua functions into the server. Other methods also do this when necessary."""
         await self._connection.load_library()
-
-    load = load_lua_functions  # the former name
 
     async def execute(
         self, operation: Callable[Concatenate[str, P], RedisOperation[T]], *args: P.args, **kwargs: P.kwargs

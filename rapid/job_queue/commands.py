@@ -12,10 +12,10 @@ import json
 import re
 import time
 from collections.abc import Iterable, Mapping
-from datetime import UTC, datetime
 from typing import Any
 
 from payloads.focus.pairs import awaits_partner
+from rapid.base.runtime.clock import utc_now
 from rapid.definitions.exposure.arrival_stamp import get_clock_epoch
 from rapid.definitions.exposure.ids import chronological_key, exposure_id_to_day_obs
 from rapid.definitions.exposure.times import last_night
@@ -338,6 +338,11 @@ class JobQueueCommands(WorkerCommands):
         return JobQueueTime(now_ms=now_ms, rate=float(rate))
 
     @operation
+    def wait_until_usable(self) -> RedisOperation[None]:
+        """Wait until the server has the Lua functions, and a head has rebuilt the job queue of an older version."""
+        yield self._fcall("check_format")
+
+    @operation
     def now_ms(self) -> RedisOperation[int]:
         """Return the job queue's time in ms since the Unix epoch: the server's time plus any `advance_clock` offset."""
         now_ms = yield self._fcall("now")
@@ -403,7 +408,7 @@ class JobQueueCommands(WorkerCommands):
         last_epoch = 0
         for key in keys[:N_BATCHES_FOR_EPOCH]:
             last_epoch = max(last_epoch, (yield from self._read_clock_epoch(key)))
-        now = datetime.now(UTC)
+        now = utc_now()
         while keys:
             night = last_night((exposure_id_to_day_obs(key.exposure_id) for key in keys), now=now)
             keys_of_night = [key for key in keys if exposure_id_to_day_obs(key.exposure_id) == night]

@@ -26,7 +26,7 @@ from rapid.base.runtime.reply_timeout import reply_timeout
 from rapid.errors import StoreError
 from rapid.job_queue.address import list_clients, open_client, parse_redis_url
 from rapid.job_queue.address_watch import count_moves
-from rapid.job_queue.library import VERSION, is_loaded, make_load_command
+from rapid.job_queue.library import LIBRARY_NAME, is_loaded, make_load_command
 from rapid.job_queue.redis_errors import (
     FAILOVER_ERRORS,
     as_rapid_error,
@@ -36,7 +36,6 @@ from rapid.job_queue.redis_errors import (
 )
 from rapid.job_queue.redis_operation import MAX_BLOCK_S, Command, RedisOperation
 from rapid.job_queue.shortened_replies import execute_truncated, execute_truncated_async
-from rapid.job_queue.upgrade import replace_library
 
 __all__ = ["AsyncConnection", "BlockingConnection", "as_rapid_error"]
 
@@ -124,38 +123,20 @@ class _Connection:
             result: T = stop.value
             return result
 
-    def _load_library_steps(self, *, accepts_other_release: bool = False) -> _Steps[None]:
-        """Load this release's Lua functions into the server, or wait until a process with that permission has done so.
-
-        Parameters
-        ----------
-        accepts_other_release
-            If this Redis user may not load functions, use those of whichever release is loaded. During an upgrade, the
-            head process, which loads them, may be of an older or newer release.
-        """
+    def _load_library_steps(self) -> _Steps[None]:
+        """Load this release's Lua functions into the server, or wait until a process with that permission has done so."""
         delays = _retry_delays(self._outage_s)
         while True:
-            loaded_libraries = None
             try:
-                loaded_libraries = yield from self._send_with_retries(
-                    Command(("FUNCTION", "LIST", "LIBRARYNAME", f"rapid_{VERSION}"))
-                )
-                if not is_loaded(loaded_libraries):
-                    yield from self._replace_library_steps()
+                listing = yield from self._send_with_retries(Command(("FUNCTION", "LIST", "LIBRARYNAME", LIBRARY_NAME)))
+                if not is_loaded(listing):
+                    yield from self._send_with_retries(make_load_command())
             except StoreError as error:
-                if loaded_libraries and accepts_other_release and is_not_permitted(error):
-                    return
                 wait_s = next(delays, None) if is_not_permitted(error) else None
                 if wait_s is None or (yield _Wait(wait_s)):
                     raise
             else:
                 return
-
-    def _replace_library_steps(self) -> _Steps[None]:
-        try:
-            yield from replace_library()
-        except RedisError:  # This attempt waits for the server, or reports the error.
-            yield from self._send_with_retries(make_load_command())
 
     def _send_with_retries(self, command: Command) -> _Steps[Any]:
         """Send a command until it gets a reply, fails permanently, or runs out of retries."""
@@ -225,7 +206,7 @@ class BlockingConnection(_Connection):
 
     def load_library(self) -> None:
         """Load this release's Lua functions into the server, or wait until a process with that permission has done so."""
-        self._run_steps(self._load_library_steps(accepts_other_release=True))
+        self._run_steps(self._load_library_steps())
 
     def _run_steps(self, steps: _Steps[T]) -> T:
         try:
@@ -298,7 +279,7 @@ class AsyncConnection(_Connection):
 
     async def load_library(self) -> None:
         """See `BlockingConnection`."""
-        await self._run_steps(self._load_library_steps(accepts_other_release=True))
+        await self._run_steps(self._load_library_steps())
 
     async def _run_steps(self, steps: _Steps[T]) -> T:
         try:

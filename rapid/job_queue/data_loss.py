@@ -1,8 +1,9 @@
 """Notice that Redis has lost its data, and keep the time of that in Redis, where the next head finds it too."""
 
 import uuid
-from datetime import UTC, datetime
+from datetime import datetime
 
+from rapid.base.runtime.clock import utc_now
 from rapid.job_queue.redis_operation import Command, RedisOperation
 
 REPORTED_FOR_S = 1800
@@ -18,7 +19,7 @@ def read_data_id(prefix: str) -> RedisOperation[bytes]:
 
 def record_data_loss(prefix: str) -> RedisOperation[None]:
     """Record that the data were lost just now."""
-    yield Command(("SET", f"{prefix}data_lost", datetime.now(UTC).isoformat(), "EX", REPORTED_FOR_S))
+    yield Command(("SET", f"{prefix}data_lost", utc_now().isoformat(), "EX", REPORTED_FOR_S))
 
 
 def read_data_loss(prefix: str) -> RedisOperation[datetime | None]:

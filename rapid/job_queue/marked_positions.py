@@ -3,15 +3,12 @@
 import time
 from datetime import datetime
 
-from pydantic import Field, ValidationError
+from pydantic import Field
 
-from rapid.base.text.stored_records import read_record
 from rapid.documents import FrozenModel
+from rapid.job_queue.models import EventKind
 from rapid.job_queue.redis_operation import RedisOperation, follow_stream, read_newest_id
 from rapid.job_queue.replies import decode_events
-
-POSITION_KEY = "place"
-"""Key of a position in a ``log_changed`` event. No new kind of event is used, as earlier releases could not read it."""
 
 
 class MarkedPosition(FrozenModel):
@@ -43,10 +40,9 @@ def wait_for_position(
         entries = yield from follow_stream(f"{prefix}events", last_event_id, timeout_s=wait_s, limit=500)
         for event in (event for entry in entries for event in decode_events(*entry)):
             last_event_id = event.event_id
-            try:
-                position = read_record(MarkedPosition, event.data[POSITION_KEY])
-            except (KeyError, ValidationError):
+            if event.kind is not EventKind.POSITION_MARKED:
                 continue
+            position = MarkedPosition.model_validate(event.data)
             if exposure_id in {None, position.exposure_id}:
                 return position
     return None

@@ -149,11 +149,8 @@ class WorkerSpec(FrozenModel):
     worker_id: str = Field(pattern=r"^[A-Za-z0-9_.-]+$")
     pools: tuple[str, ...] = ("science",)
     pinned: frozenset[int] = Field(default=frozenset(), description="If given, the only detectors it takes.")
-    host: str = ""
-    fault: str | None = Field(
-        default=None,
-        description="Why it should leave the jobs to others; empty if it is sound, None if it makes no checks or trials.",
-    )
+    host: str = Field(default="", description="Its node. A failed job prefers a worker on another.")
+    is_judged: bool = Field(default=False, description="Whether it makes trials, so that the head can let it rest.")
 
 
 class Job(FrozenModel):
@@ -172,6 +169,9 @@ class Job(FrozenModel):
     time_limit_ms: int
     posted_ms: int = Field(description="Redis time at which it was enqueued.")
     claimed_ms: int = Field(description="Redis time of the claim.")
+    clock_offset_s: float = Field(
+        default=0.0, description="The worker's `rapid.base.runtime.clock.Clock`, for its child."
+    )
     config: dict[str, Any] = Field(default_factory=dict)
     inputs: tuple[int, ...] = ()
     mode: WorkerMode = Field(default=WorkerMode.CONSUMING, description="Worker mode at the time of the claim.")
@@ -228,6 +228,12 @@ class EventKind(StrEnum):
     LOG_CHANGED = "log_changed"
     """An observer has added or removed a comment or a flag."""
 
+    ALERT_CHANGED = "alert_changed"
+    """An alert, a silence or the state of the night has changed."""
+
+    POSITION_MARKED = "position_marked"
+    """An observer has marked a position in an image."""
+
     CLUSTER_CHANGED = "cluster_changed"
     """A command about workers or failed jobs was given or executed."""
 
@@ -259,7 +265,7 @@ class Event(FrozenModel):
     data: dict[str, Any] = Field(default_factory=dict)
 
 
-class Order(StrEnum):
+class WorkerCommand(StrEnum):
     """Commands that the job queue sends to a worker."""
 
     PREEMPT = "preempt"
@@ -272,7 +278,7 @@ class Order(StrEnum):
 class WorkerOrder(FrozenModel):
     """A command to a worker, and the job that it concerns."""
 
-    order: Order
+    order: WorkerCommand
     job_id: str = Field(default="", description="Job to give up; empty if the command is for the worker itself.")
     token: int = Field(default=0, description="Token of that job's lease; a command for an older lease is ignored.")
 

@@ -5,7 +5,6 @@ from collections.abc import Iterable
 from functools import lru_cache
 from typing import Any
 
-from rapid.base.text.stored_records import read_record
 from rapid.errors import LeaseLostError
 from rapid.job_queue.models import (
     BatchKey,
@@ -24,7 +23,7 @@ from rapid.job_queue.models import (
     WorkerState,
 )
 from rapid.job_queue.redis_operation import decode_pairs
-from rapid.stores.results.models import DetectorState, DetectorStatus, GatherReason
+from rapid.stores.results.models import DROPPED_REASON, DetectorState, DetectorStatus, GatherReason
 
 
 @lru_cache(maxsize=64)
@@ -95,7 +94,7 @@ QUEUED_REASON = "waits for a worker"
 _QUEUED = DetectorStatus(state=DetectorState.QUEUED, reason=QUEUED_REASON)
 EXPIRED_CODE = "expired"
 """What Redis has in place of the reason of a superseded detector whose job has left the backlog."""
-_REASONS_BY_CODE = {"": None, EXPIRED_CODE: "left the backlog unprocessed: too old"}
+_REASONS_BY_CODE = {"": None, EXPIRED_CODE: DROPPED_REASON}
 
 
 def _decode_statuses(
@@ -177,12 +176,12 @@ def decode_status(reply: bytes) -> JobQueueStatus:
     """Read the reply of the Lua function ``status``."""
     status = json.loads(reply)
     # Lua cannot distinguish an empty list from an empty mapping, so an empty list arrives as a JSON object.
-    workers = tuple(read_record(WorkerState, worker) for worker in status.pop("workers") or [])
+    workers = tuple(WorkerState.model_validate(worker) for worker in status.pop("workers") or [])
     queues = tuple(
-        read_record(QueueDepth, queue | {"parked": _count_parked(workers, queue["pool"])})
+        QueueDepth.model_validate(queue | {"parked": _count_parked(workers, queue["pool"])})
         for queue in sorted(status.pop("queues") or [], key=lambda queue: str(queue["pool"]))
     )
-    return read_record(JobQueueStatus, status | {"queues": queues, "workers": workers})
+    return JobQueueStatus.model_validate(status | {"queues": queues, "workers": workers})
 
 
 def _count_parked(workers: Iterable[WorkerState], pool: str) -> int:

@@ -21,7 +21,7 @@ BACKLOG_AGE_MS = 12 * 3600 * 1000
 """Maximum age of a job in the backlog of older exposures. After that, its detector is processed only on request."""
 
 BATCH_TTL_MS = 60 * 3600 * 1000
-"""Time after its last change at which a batch expires from Redis. A finished one does so sooner (``17_trimming.lua``)."""
+"""Time after its last change at which a batch expires from Redis. A finished one does so sooner (``trimming.lua``)."""
 
 IDLE_WAIT_S = 5.0
 """Default time for which an asyncio worker's claim waits for a job."""

@@ -4,9 +4,8 @@ import time
 from collections.abc import Iterable, Mapping
 from typing import Any
 
-from rapid.base.text.stored_records import read_record
 from rapid.errors import Retry
-from rapid.job_queue.models import Completion, Heartbeat, Job, Order, WorkerMode, WorkerOrder, WorkerSpec
+from rapid.job_queue.models import Completion, Heartbeat, Job, WorkerCommand, WorkerMode, WorkerOrder, WorkerSpec
 from rapid.job_queue.operation import operation
 from rapid.job_queue.redis_operation import RedisOperation, to_json
 from rapid.job_queue.replies import decode_jobs, get_next_job
@@ -39,6 +38,7 @@ class WorkerCommands(JobQueueSettings):
 
         This is for jobs that run for less time than the round trip of a claim. A worker gets no more than its share of
         the pool's queue. It gets the jobs of older exposures (backlog) one at a time, so that they can be pre-empted.
+        With a limit of 0, it only leaves the jobs of its pinned detectors to the other workers.
         """
         return self._claim(worker, limit, timeout_s)
 
@@ -54,7 +54,7 @@ class WorkerCommands(JobQueueSettings):
                 worker.host,
                 self.lease_ms,
                 limit,
-                *([] if worker.fault is None else [worker.fault]),
+                int(worker.is_judged),
             )
             if isinstance(message, bytes):
                 return decode_jobs(message)
@@ -74,8 +74,8 @@ class WorkerCommands(JobQueueSettings):
         if pushed is None:
             return None
         if pushed[0] == restart_list:
-            return WorkerOrder(order=Order.RESTART)
-        return read_record(WorkerOrder, pushed[1])
+            return WorkerOrder(order=WorkerCommand.RESTART)
+        return WorkerOrder.model_validate_json(pushed[1])
 
     @operation
     def heartbeat(self, worker_id: str, *jobs: Job) -> RedisOperation[Heartbeat]:
@@ -122,7 +122,7 @@ class WorkerCommands(JobQueueSettings):
     def fail(self, job: Job, error: Mapping[str, Any]) -> RedisOperation[str]:
         """End an attempt with an error; its field ``retry`` (see `rapid.errors.Retry`) decides about another attempt.
 
-        If there is a worker that has not failed the job, the first failure is never final.
+        While another worker could try the job, a failure is final only once a second one, and a working one, has seen it.
         Returns ``queued`` (it is retried), ``dead`` (it has failed permanently) or ``settled`` (the detector
         needs no result any more).
         """

@@ -5,7 +5,6 @@ from collections.abc import Collection
 
 from pydantic import Field
 
-from rapid.base.text.stored_records import read_record
 from rapid.documents import FrozenModel
 from rapid.job_queue.library import call_function, function_name
 from rapid.job_queue.redis_operation import Command, RedisOperation
@@ -52,4 +51,4 @@ def count_starting_workers(prefix: str, *, pool: str, now_ms: int) -> RedisOpera
 def read_worker_stats(prefix: str) -> RedisOperation[dict[str, WorkerStats]]:
     """Return the statistics of each worker, by its id."""
     reply = yield Command(("FCALL_RO", function_name("worker_facts"), 1, prefix))
-    return {name: read_record(WorkerStats, fields) for name, fields in json.loads(reply).items()}
+    return {name: WorkerStats.model_validate(fields) for name, fields in json.loads(reply).items()}

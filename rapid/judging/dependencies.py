@@ -12,12 +12,9 @@ from payloads.verdict.signals.earlier_nights import list_later_values, list_used
 from payloads.verdict.star_shapes import is_out_of_focus
 from rapid import __version__
 from rapid.definitions.camera.models import Camera
-from rapid.stores.nightlog.night import read_observer_grades
 from rapid.stores.results.due import DueStore, NightKey
-from rapid.stores.results.feature_schema import SeriesKey
+from rapid.stores.results.feature_schema import BaselineSeries
 from rapid.stores.results.features import FeatureStore, make_selector
-from rapid.stores.results.observer_input import read_observer_input
-from rapid.stores.results.observer_limits import ObserverLimitStore
 from rapid.stores.results.store import ResultsStore
 
 BASELINES, FIELD, ACCEPTED = "baselines", "field", "accepted"
@@ -36,31 +33,6 @@ def _hash_camera(camera: Camera) -> str:
 def hash_settings(camera: Camera, requirements: Path | None) -> str:
     """Return the checksum of the version, the camera and the site's requirements; raises `ConfigurationError`."""
     return _hash(__version__, _hash_camera(camera), load_requirements(requirements).model_dump_json())
-
-
-def hash_inputs(results: ResultsStore, nights: Collection[NightKey]) -> dict[NightKey, str]:
-    """Return a checksum of the own inputs of each of some nights of one camera.
-
-    It shows the changes by roles of version 0.4.0, which set no marks.
-    """
-    if not nights:
-        return {}
-    (camera,) = {night.camera for night in nights}
-    summary_counts = DueStore(results.engine).count_summaries(nights)
-    observer_input = read_observer_input(results.engine, camera)
-    limits = ObserverLimitStore(results.engine)
-
-    checksums = {}
-    for night in nights:
-        ignored = observer_input.ignored_by_night.get(night.day_obs)
-        has_grades = ignored or night.day_obs in observer_input.graded_nights
-        checksums[night] = _hash(
-            *summary_counts.get(night, (0, 0)),
-            read_observer_grades(results, camera, night.day_obs) if has_grades else ({}, {}),
-            ignored,
-            [limit.id for limit in limits.list_in_force(camera, night.day_obs)],
-        )
-    return checksums
 
 
 def hash_other_nights(store: DueStore, nights: Collection[NightKey]) -> dict[NightKey, int]:
@@ -124,7 +96,7 @@ class Comparisons:
 
     def _read_values(self, night: NightKey, name: str) -> Iterable[object]:
         kind, pipeline, *selection = json.loads(name)
-        selector = make_selector(SeriesKey(night.camera, night.run, pipeline), night.day_obs)
+        selector = make_selector(BaselineSeries(night.camera, night.run, pipeline), night.day_obs)
         if kind == BASELINES:
             _, configuration, epoch = selection
             nights = self._features.earlier_baselines(selector, tuple(configuration), epoch)

@@ -10,8 +10,9 @@ from pathlib import Path
 
 from pydantic import TypeAdapter, ValidationError
 
+from payloads.verdict.grades import LimitedQuantity
+from payloads.verdict.judge import Assessment
 from payloads.verdict.verdict import Verdict
-from rapid.base.text.stored_records import read_record
 from rapid.definitions.camera.models import Camera
 from rapid.judging.metrics import convert_units, find_unit_factors
 from rapid.judging.sweeps import fit_unfinished_sweeps
@@ -37,28 +38,33 @@ class Hindsight:
         The factors for sizes and for charges, by exposure id, where the pixel scale or the gain has since been corrected.
     sweep_fits
         The metrics of best focus that the summaries of a sweep lack, by exposure id.
+    values
+        The values that an observer's limits would be compared with, by the name of the summary.
     """
 
     revisions: Mapping[str, tuple[str, Verdict]] = field(default_factory=dict)
     problem: str = ""
     unit_factors: Mapping[int, tuple[float, float]] = field(default_factory=dict)
     sweep_fits: Mapping[int, Mapping[str, Scalar]] = field(default_factory=dict)
+    values: Mapping[str, Mapping[LimitedQuantity, float]] = field(default_factory=dict)
 
     @classmethod
     def collect(
         cls,
         results: ResultsStore,
         summaries: Sequence[ExposureSummary],
-        revised: Sequence[tuple[ExposureSummary, Verdict]],
+        revised: Sequence[tuple[ExposureSummary, Assessment]],
     ) -> "Hindsight":
         """Return the hindsight of some summaries of a night, from their `revise_verdicts`."""
-        revisions = {_name_summary(summary): (_outline(summary.verdict), verdict) for summary, verdict in revised}
+        revisions = {_name_summary(summary): (_outline(summary.verdict), new.verdict) for summary, new in revised}
+        values = {_name_summary(summary): new.values for summary, new in revised}
         if not summaries or (camera := find_camera(summaries[0].camera)) is None:
-            return cls(revisions)
+            return cls(revisions, values=values)
         return cls(
             revisions,
             unit_factors=_find_unit_factors(results, summaries, camera),
-            sweep_fits=fit_unfinished_sweeps(revised, results, camera),
+            sweep_fits=fit_unfinished_sweeps(((summary, new.verdict) for summary, new in revised), results, camera),
+            values=values,
         )
 
     def encode(self) -> bytes:
@@ -74,16 +80,21 @@ class Hindsight:
 
         It stays as it is if it has no stored features, or has got a new verdict in the meantime.
         """
-        stored, revised = self.revisions.get(_name_summary(summary), ("", None))
-        if revised is None:
-            return summary
-        is_of_earlier_release = stored[:1].isupper()  # Up to version 0.8.0, the verdict's text was stored.
-        if stored != _outline(summary.verdict) and not is_of_earlier_release:
+        if (revised := self.get_verdict(summary)) is summary.verdict:
             return summary
         metrics = summary.metrics
         if sweep_fit := self.sweep_fits.get(summary.exposure):
             metrics = {**sweep_fit, **metrics}
         return summary.model_copy(update={"verdict": revised, "metrics": self.convert(summary.exposure, metrics)})
+
+    def get_verdict(self, summary: ExposureSummary) -> Verdict | None:
+        """Return the verdict that `revise_one` gives a summary."""
+        stored, revised = self.revisions.get(_name_summary(summary), ("", None))
+        return revised if revised is not None and stored == _outline(summary.verdict) else summary.verdict
+
+    def get_values(self, summary: ExposureSummary) -> Mapping[LimitedQuantity, float]:
+        """Return the values of an exposure that an observer's limits would be compared with."""
+        return self.values.get(_name_summary(summary), {})
 
     def convert(self, exposure_id: int, metrics: dict[str, Scalar]) -> dict[str, Scalar]:
         """Return the metrics of an exposure, or of one of its detectors, for the present pixel scale and gain."""
@@ -111,10 +122,10 @@ def _outline(verdict: Verdict | None) -> str:
 
 
 def read_stored_hindsight(results: ResultsStore, night: NightKey) -> Hindsight | None:
-    """Return the hindsight with which a night was last settled; None if there is none that this version can read."""
+    """Return the hindsight with which a night was last settled; None if it has none, or a damaged one."""
     document = DueStore(results.engine).read_document(night, "verdicts")
     try:
-        return read_record(_make_adapter(), document) if document else None
+        return _make_adapter().validate_json(document) if document else None
     except ValidationError:
         return None
 

@@ -9,10 +9,11 @@ import sqlalchemy as sa
 from payloads.verdict.actions import N_REMEMBERED
 from payloads.verdict.decide import add_cause_start_time, drop_late_warnings, list_warnings
 from payloads.verdict.features.models import Features
-from payloads.verdict.judge import judge, judge_features
+from payloads.verdict.judge import Assessment, assess_features, judge
 from payloads.verdict.recurrence import decide_conditional_actions
 from payloads.verdict.requirements import Requirements
 from payloads.verdict.verdict import Verdict
+from rapid.base.runtime.memo import Memo
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.times import tai_to_utc
 from rapid.judging.metrics import collect_metrics, convert_units
@@ -30,6 +31,8 @@ class SeriesJudge:
         Whether the history includes the later exposures of the night.
     read_stored
         Yields the stored summaries before the first exposure, newest first. They are read only if they are needed.
+    memo
+        What an earlier pass has computed. An exposure is then judged only if something that it is compared with differs.
     """
 
     def __init__(
@@ -39,7 +42,9 @@ class SeriesJudge:
         *,
         with_hindsight: bool = False,
         read_stored: Callable[[], Iterable[ExposureSummary]] = tuple,
+        memo: Memo | None = None,
     ) -> None:
+        self._memo = memo
         self.store = FeatureStore(engine, requirements)
         self._results = ResultsStore(engine)
         self._limited_metrics = {entry.require for entry in requirements.requirements if entry.is_on_metric}
@@ -53,15 +58,24 @@ class SeriesJudge:
 
         The ``unit_factors`` convert its metrics to the units of the features.
         """
-        in_night = self.store.place_in_night(summary)
-        history = self.store.history(in_night, features, with_hindsight=self._with_hindsight)
-        metrics = convert_units(collect_metrics(summary, self._limited_metrics, self._results), unit_factors)
-        verdict = judge_features(features, history, self._requirements, metrics)
+        return self.assess(summary, features, unit_factors).verdict
 
+    def assess(
+        self, summary: ExposureSummary, features: Features, unit_factors: tuple[float, float] | None = None
+    ) -> Assessment:
+        """Return the verdict of `judge` with the values that limits are compared with."""
+        in_night = self.store.place_in_night(summary)
+        metrics = convert_units(collect_metrics(summary, self._limited_metrics, self._results), unit_factors)
+
+        def compare(*, with_hindsight: bool) -> Assessment:
+            history = self.store.history(in_night, features, with_hindsight=with_hindsight)
+            name = ("verdict", summary.exposure, summary.pipeline, with_hindsight)
+            return (self._memo or Memo()).call(name, assess_features, features, history, self._requirements, metrics)
+
+        verdict, values = compare(with_hindsight=self._with_hindsight)
         if self._with_hindsight and list_warnings(verdict):
-            live = judge_features(features, self.store.history(in_night, features), self._requirements, metrics)
-            verdict = drop_late_warnings(verdict, live)
-        return self._follow(verdict, features.setup.begin)
+            verdict = drop_late_warnings(verdict, compare(with_hindsight=False).verdict)
+        return Assessment(self._follow(verdict, features.setup.begin) or verdict, values)
 
     def judge_without_features(self, summary: ExposureSummary, camera: Camera) -> Verdict | None:
         """Return the verdict on the next exposure, which is a calibration; None for wavefront sensors or guiders."""

@@ -9,6 +9,7 @@ from payloads.verdict.verdict import Verdict
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.models import ImageType
 from rapid.stores.results.focus import FocusStore
+from rapid.stores.results.focus_surface import list_sweep_summaries, read_surface_metrics
 from rapid.stores.results.models import ExposureSummary
 from rapid.stores.results.store import ResultsStore
 
@@ -34,7 +35,8 @@ def fit_recognised_sweep(summary: ExposureSummary, results: ResultsStore, camera
         "best_fwhm_arcsec": sweep.best_size,
         "best_focus_outside_sweep": False,
     }
-    return convert_to_focuser_unit(metrics, focuser)
+    members = list_sweep_summaries(results, camera, sweep, run=summary.run, known=[summary])
+    return convert_to_focuser_unit(metrics, focuser) | read_surface_metrics(results, camera, members)
 
 
 def fit_unfinished_sweeps(
@@ -42,7 +44,7 @@ def fit_unfinished_sweeps(
 ) -> dict[int, dict[str, Metric]]:
     """Return the metrics of best focus, by exposure id, for the sweeps of a night that have ended without them.
 
-    Earlier versions left a sweep so if they processed it in a backlog. Its summaries stay as the observers saw them.
+    A stored sweep may be so if it was processed in a backlog. Its summaries stay as the observers saw them.
     """
     fits: dict[int, dict[str, Metric]] = {}
     for is_sweep, members in groupby(revised, lambda member: is_in_recognised_sweep(*member)):

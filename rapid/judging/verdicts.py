@@ -6,6 +6,7 @@ Wavefronts, guiders and the mount are measured separately from the images, and o
 import math
 import statistics
 from collections.abc import Iterable, Iterator, Sequence
+from functools import cache
 from itertools import chain, groupby
 from operator import attrgetter
 from pathlib import Path
@@ -14,17 +15,18 @@ import structlog
 
 from payloads.verdict.causes import SHAPE_GROUPS
 from payloads.verdict.dark_sky import with_dark_sky
+from payloads.verdict.features.depth import rate_reference
 from payloads.verdict.features.extract import extract_features
 from payloads.verdict.features.inputs import ReferenceExposure
 from payloads.verdict.features.models import CATALOGUE_SYSTEM, ExposureSetup, Features
 from payloads.verdict.features.setup import read_setup
 from payloads.verdict.features.units import convert_to_camera, with_gain_of_camera
-from payloads.verdict.grades import SEVERITY
-from payloads.verdict.identity_cache import cache_by_identity
-from payloads.verdict.judge import choose_judge, is_judged_by_features, select_science
-from payloads.verdict.requirements import Requirement, Requirements, read_request_entries
+from payloads.verdict.grades import SEVERITY, LimitedQuantity
+from payloads.verdict.judge import Assessment, choose_judge, is_judged_by_features, select_science
+from payloads.verdict.requirements import Requirement, RequirementContext, Requirements, read_request_entries
 from payloads.verdict.table import ExposureTable
 from payloads.verdict.verdict import UnmeasuredCode, Verdict
+from rapid.base.runtime.memo import Memo
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.exposure.arrival_stamp import get_clock_epoch
@@ -34,7 +36,12 @@ from rapid.judging.series import SeriesJudge
 from rapid.stores.results.features import FeatureStore
 from rapid.stores.results.models import DetectorResult, ExposureSummary, GatherReason
 from rapid.stores.results.observer_input import ForgettingStore
-from rapid.stores.results.observer_limits import ObserverLimitStore
+from rapid.stores.results.observer_limits import (
+    OBSERVERS_QUANTITIES,
+    TRIAL_SOURCE,
+    ObserverLimitStore,
+    make_requirement,
+)
 from rapid.stores.results.sql import DamagedPageError
 from rapid.stores.results.store import ResultsStore
 
@@ -203,7 +210,8 @@ def judge_stored_night(
     """
     summaries = sorted(results.summaries(camera, day_obs=day_obs, limit=None), key=_find_position)
     revised = {
-        id(summary): verdict for summary, verdict in revise_verdicts(summaries, results, requirements=requirements)
+        id(summary): revised.verdict
+        for summary, revised in revise_verdicts(summaries, results, requirements=requirements)
     }
     store = FeatureStore(results.engine)
     for summary in summaries:
@@ -217,20 +225,28 @@ def revise_verdicts(
     *,
     requirements: Path | None = None,
     trial: Sequence[Requirement] = (),
-) -> Iterator[tuple[ExposureSummary, Verdict]]:
+    memo: Memo | None = None,
+) -> Iterator[tuple[ExposureSummary, Assessment]]:
     """Yield those summaries of one night whose verdict with hindsight takes the place of the stored one, with it.
 
     A forgotten exposure keeps its stored verdict. The exposures that showed its fault are usually forgotten with it, so
-    that it would turn Good for lack of a comparison.
+    that it would turn Good for lack of a comparison. The values are only those to which an observer's limit would apply.
+
+    Parameters
+    ----------
+    trial
+        Further requirements, to try them without storing them.
+    memo
+        What an earlier call has computed for this night.
     """
     if not summaries:
         return
     forgotten = ForgettingStore(results.engine).list_forgotten(summaries[0].camera, first_day_obs=summaries[0].day_obs)
     kept = sorted((summary for summary in summaries if summary.exposure not in forgotten), key=_find_position)
     camera = find_camera(summaries[0].camera)
-    for summary, verdict in judge_with_hindsight(kept, results, requirements=requirements, camera=camera, trial=trial):
-        if verdict is not None and not _has_lost_comparison(verdict, summary.verdict):
-            yield summary, verdict
+    for summary, revised in _judge_night(kept, results, requirements, camera, trial=trial, memo=memo or Memo()):
+        if revised is not None and not _has_lost_comparison(revised.verdict, summary.verdict):
+            yield summary, revised
 
 
 def find_camera(name: str) -> Camera | None:
@@ -268,39 +284,75 @@ def judge_with_hindsight(
     *,
     requirements: Path | None = None,
     camera: Camera | None = None,
-    trial: Sequence[Requirement] = (),
 ) -> Iterator[tuple[ExposureSummary, Verdict | None]]:
     """Compare exposures, given oldest first, with the whole of their night. One without stored features yields None.
 
-    With a ``camera``, they are judged as if its present pixel scale and gain had been set from the start. ``trial`` has
-    further requirements, to try them without storing them.
+    With a ``camera``, they are judged as if its present pixel scale and gain had been set from the start.
     """
-    for (name, day_obs), night in groupby(summaries, attrgetter("camera", "day_obs")):
-        in_force = ObserverLimitStore(results.engine).read_requirements(name, day_obs, requirements, trial=trial)
-        of_night = list(night)
-        series = SeriesJudge(results.engine, _add_own_limits(in_force, of_night[0]), with_hindsight=True)
-        yield from _judge_night(of_night, series, camera)
+    for _, night in groupby(summaries, attrgetter("camera", "day_obs")):
+        for summary, revised in _judge_night(list(night), results, requirements, camera, trial=(), memo=Memo()):
+            yield summary, revised.verdict if revised else None
 
 
 def _judge_night(
-    summaries: Sequence[ExposureSummary], series: SeriesJudge, camera: Camera | None
-) -> Iterator[tuple[ExposureSummary, Verdict | None]]:
+    summaries: Sequence[ExposureSummary],
+    results: ResultsStore,
+    site_file: Path | None,
+    camera: Camera | None,
+    *,
+    trial: Sequence[Requirement],
+    memo: Memo,
+) -> Iterator[tuple[ExposureSummary, Assessment | None]]:
+    if not summaries:
+        return
+    first = summaries[0]
+    in_force = ObserverLimitStore(results.engine).read_requirements(first.camera, first.day_obs, site_file, trial=trial)
+    requirements = memo.intern("requirements", _add_own_limits(in_force, first))
+    series = SeriesJudge(results.engine, requirements, with_hindsight=True, memo=memo)
+
     unit_factors = {}
-    if camera:
-        for summary, stored in series.store.get_measured(summaries):
-            unit_factors[summary.exposure] = find_unit_factors(summary, stored, camera)
-            converted = convert_to_camera(with_gain_of_camera(stored, camera, summary.finished), camera)
-            if converted is not stored:
-                series.store.hold(summary, converted)
+    for summary, stored in series.store.get_measured(summaries) if camera else ():
+        name = ("units", summary.exposure, summary.pipeline)
+        converted, unit_factors[summary.exposure] = memo.call(name, _convert, summary, stored, camera)
+        if converted is not None:
+            series.store.hold(summary, converted)
+
     for summary in summaries:
-        features, verdict = series.store.get(summary), None
+        revised = None
         try:
-            verdict = series.judge(summary, features, unit_factors.get(summary.exposure)) if features else None
+            if features := series.store.get(summary):
+                verdict, values = series.assess(summary, features, unit_factors.get(summary.exposure))
+                name = ("limitable", summary.exposure, summary.pipeline)
+                limitable = memo.call(name, _list_limitable, features.setup, requirements)
+                revised = Assessment(verdict, {name: value for name, value in values.items() if name in limitable})
         except StoreError:
             raise
         except Exception:  # One record with unforeseen values keeps its first verdict, and the others go on.
             log.exception("An exposure could not be judged with hindsight", exposure_id=summary.exposure)
-        yield summary, verdict
+        yield summary, revised
+
+
+def _convert(
+    summary: ExposureSummary, stored: Features, camera: Camera
+) -> tuple[Features | None, tuple[float, float] | None]:
+    """Return the features in the camera's present units, unless they have them, and the factors for the metrics."""
+    converted = convert_to_camera(with_gain_of_camera(stored, camera, summary.finished), camera)
+    return None if converted is stored else converted, find_unit_factors(summary, stored, camera)
+
+
+def _list_limitable(setup: ExposureSetup, requirements: Requirements) -> set[LimitedQuantity]:
+    """Return the quantities for which no more specific limit would precede an observer's."""
+    added = _make_trial_requirements(setup.camera)
+    purpose = RequirementContext(**{name: getattr(setup, name) for name in RequirementContext.model_fields})
+    chosen = requirements.model_copy(update={"requirements": requirements.requirements + added}).select(
+        purpose, exposure_limits=setup.limits
+    )
+    return {name for name, entry in chosen.items() if entry.source == TRIAL_SOURCE}
+
+
+@cache
+def _make_trial_requirements(camera: str) -> tuple[Requirement, ...]:
+    return tuple(make_requirement(camera, quantity, 0.5, source=TRIAL_SOURCE) for quantity in OBSERVERS_QUANTITIES)
 
 
 def _read_star_focus(features: Features) -> dict[str, float]:
@@ -366,8 +418,10 @@ def _find_references(
 
     # If CCDs of two exposures have disagreed, either may be wrong. One that a third has confirmed is then preferred.
     is_disputed = any(record.electronics.wrong_pixels for record, _ in candidates)
+    # The fluxes of an exposure whose stars have matched no other say nothing about its depth.
+    matched_systems = {system for record, system in candidates if record.has_tied_photometry}
 
-    def rank(earlier_features: Features) -> tuple[bool, bool, bool, bool, bool, float]:
+    def rank(earlier_features: Features) -> tuple[float, ...]:
         other = earlier_features.setup
         return (
             setup.has_same_pointing(other),
@@ -375,7 +429,9 @@ def _find_references(
             setup.target == other.target,
             is_disputed and earlier_features.has_tied_photometry,
             not earlier_features.electronics.wrong_pixels,
-            _rate_reference(earlier_features),
+            earlier_features.photometry is not None and earlier_features.photometry.system in matched_systems,
+            not setup.physical_filter and earlier_features.day_obs == summary.day_obs,  # The filter may be another.
+            rate_reference(earlier_features),
         )
 
     if not candidates:
@@ -390,14 +446,6 @@ def _find_references(
         if record.exposure_id not in seen and (reference := _read_reference(summary, record, results)) is not None:
             yield reference
         seen.add(record.exposure_id)
-
-
-@cache_by_identity
-def _rate_reference(record: Features) -> float:
-    """Return a number that grows with the count of an exposure's stars, if they are round and intact."""
-    ellipticity = record.psf.ellipticity.value if record.psf and record.psf.ellipticity else 0.5
-    n_stars = record.sources.n_star_like if record.sources else 0
-    return n_stars * (1.0 - ellipticity) ** 2 * (1.0 - record.star_loss) ** 4
 
 
 def _find_same_sky_in_other_filter(

@@ -10,7 +10,7 @@ counts their tables to decide whether enough of them have a wavefront.
 import contextlib
 import json
 from collections.abc import Collection, Iterable
-from datetime import UTC, datetime, timedelta
+from datetime import timedelta
 
 import structlog
 from astropy.table import QTable
@@ -21,10 +21,10 @@ from payloads.focus.observatory_frame import find_site_detector, physical_rotato
 from payloads.focus.optics import z4_um_per_mm
 from payloads.focus.pairs import FocusSide
 from payloads.lsst_pipeline.output_run import SET_POINT_DATASET_TYPE
+from rapid.base.runtime.clock import utc_now
 from rapid.base.runtime.threads import SerialThread
 from rapid.base.text.json_text import encode_json
-from rapid.base.text.stored_records import read_record
-from rapid.board.requests.models import PROMPT
+from rapid.coordination.requests.models import PROMPT
 from rapid.definitions.camera.models import Camera, DetectorPurpose
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.exposure.times import as_utc
@@ -66,7 +66,7 @@ def find_ended_corners(summary: ExposureSummary) -> list[int]:
     return [corner for corner, states in states_by_corner.items() if states and not states & open_states]
 
 
-class ActiveOptics(ResultsDestination):
+class ActiveOpticsDestination(ResultsDestination):
     """The destination that writes ``zernikes`` tables to a Butler repository, which is opened at its first use.
 
     Parameters
@@ -102,7 +102,7 @@ class ActiveOptics(ResultsDestination):
         key, corners = summary.products.get(REPORT_PRODUCT), find_ended_corners(summary)
         if not (key or corners) or not (summary.run == PROMPT or summary.run.startswith("request-")):
             return None
-        if summary.gathered_at is None or datetime.now(UTC) - as_utc(summary.gathered_at) > MAX_WAVEFRONT_AGE:
+        if summary.gathered_at is None or utc_now() - as_utc(summary.gathered_at) > MAX_WAVEFRONT_AGE:
             return None
         # MTAOS looks for the tables of a pair under its extra-focal exposure.
         is_intra_focal = find_focus_side(summary) is FocusSide.INTRA
@@ -158,7 +158,7 @@ class ActiveOptics(ResultsDestination):
         finished = {int(half) for half, state in document.get("states", {}).items() if state == DetectorState.FINISHED}
         fitted: set[int] = set()
         if document["report"]:
-            report = read_record(JointReport, document["report"]).select_terms(CONTROLLED_NOLL_INDICES)
+            report = JointReport.model_validate(document["report"]).select_terms(CONTROLLED_NOLL_INDICES)
             fitted = {find_site_detector(camera, site).id for site in report.sites} & corners.keys()
             with convert_transient_errors():
                 store = self._open_with_visit(camera.name, visit)

@@ -15,14 +15,14 @@ import structlog
 
 from rapid.base.runtime.outage import Outage
 from rapid.base.runtime.threads import in_thread
-from rapid.board.publishing.store import has_active_publisher
-from rapid.board.requests.models import RequestSpec, RequestState
-from rapid.board.requests.pushed import ACTIVE_OPTICS_LIST, PushedList, read_pushed, read_unread
-from rapid.board.requests.store import AsyncRequestQueue
+from rapid.coordination.publishing.store import has_active_publisher
+from rapid.coordination.requests.models import RequestSpec, RequestState
+from rapid.coordination.requests.pushed import ACTIVE_OPTICS_LIST, PushedList, read_pushed, read_unread
+from rapid.coordination.requests.store import AsyncRequestQueue
 from rapid.definitions.camera.models import Camera
 from rapid.errors import BadRequestError, RapidError
 from rapid.job_queue.client import AsyncJobQueue
-from rapid.publish.active_optics import ActiveOptics, list_corners
+from rapid.publish.active_optics import ActiveOpticsDestination, list_corners
 
 log = structlog.get_logger()
 
@@ -55,7 +55,7 @@ class RequestDeadlines:
 
     def __init__(
         self,
-        destination: ActiveOptics,
+        destination: ActiveOpticsDestination,
         job_queue: AsyncJobQueue,
         camera: Camera,
         *,

@@ -12,7 +12,6 @@ import structlog
 
 from rapid.base.runtime.threads import SerialThread
 from rapid.base.text.checksums import sha256_hex
-from rapid.base.text.stored_records import read_record
 from rapid.errors import NotFoundError
 from rapid.outside.butler.calibs import CalibDatasets
 from rapid.outside.butler.output import ResultDatasets, list_output_datasets
@@ -93,9 +92,9 @@ class ButlerDestination(ResultsDestination):
 
         The key ``line`` holds one calib in any state, which identifies the detector and kind even if none is certified.
         """
-        accepted = [record for record in records if record.state is not CalibState.REJECTED]
+        accepted = [record for record in records if record.state in {CalibState.CERTIFIED, CalibState.WITHDRAWN}]
         if not accepted:
-            return None  # rejected calibs were never published
+            return None  # Rejected and unconfirmed calibs were never published.
         certified = [record.model_dump(mode="json") for record in accepted if record.state is CalibState.CERTIFIED]
         return json.dumps({"line": accepted[0].model_dump(mode="json"), "records": certified}, sort_keys=True).encode()
 
@@ -134,9 +133,9 @@ class ButlerDestination(ResultsDestination):
         if "line" in document:
             self._certify_calibs(document)
             return
-        summary = read_record(ExposureSummary, document["summary"])
+        summary = ExposureSummary.model_validate(document["summary"])
         result_datasets, calibs = self._open(summary.camera)
-        results = [read_record(DetectorResult, fields) for fields in document["results"]]
+        results = [DetectorResult.model_validate(fields) for fields in document["results"]]
         result_datasets.register(summary, [result.provenance.raw for result in results])
         n_new = result_datasets.put_exposure(summary, list_output_datasets(summary, results, self._products.get))
         for result in results:
@@ -162,9 +161,9 @@ class ButlerDestination(ResultsDestination):
         self._published_calibs.add(calib_id)
 
     def _certify_calibs(self, document: dict[str, Any]) -> None:
-        identifying_record = read_record(CalibRecord, document["line"])
+        identifying_record = CalibRecord.model_validate(document["line"])
         _, calibs = self._open(identifying_record.camera)
-        records = [read_record(CalibRecord, record) for record in document["records"]]
+        records = [CalibRecord.model_validate(record) for record in document["records"]]
         if calibs.certify(records, identifying_record):
             log.info(
                 "calibs certified in the Butler",

@@ -4,11 +4,11 @@ The publish role does this, because it has access to the Butler, one of its proc
 """
 
 from collections.abc import Callable
-from datetime import UTC, datetime
 
 import structlog
 
 from rapid.base.runtime.backoff import pause
+from rapid.base.runtime.clock import utc_now
 from rapid.base.runtime.threads import in_thread
 from rapid.definitions.exposure.times import tai_minus_utc
 from rapid.job_queue.client import AsyncJobQueue
@@ -36,7 +36,7 @@ async def follow_calibs(
         if not is_active():
             await pause(STANDBY_INTERVAL_S)
             continue
-        now = datetime.now(UTC)
+        now = utc_now()
         now_tai = now.replace(tzinfo=None) + tai_minus_utc(now)
         try:
             if changed_ids := await in_thread(follower.update, now_tai, may_continue=is_active):

@@ -188,7 +188,7 @@ def _list_our_summaries(results: ResultsStore, camera: str, day_obs: int) -> lis
     summaries = [
         summary
         for summary in results.summaries(camera, day_obs=day_obs, limit=None)
-        if summary.n_finished and not summary.is_of_master and summary.imported_from is None
+        if summary.n_finished and not summary.is_build and summary.imported_from is None
     ]
     return sorted(summaries, key=lambda summary: _is_supplement(summary) or DETECTORS_PRODUCT in summary.products)
 

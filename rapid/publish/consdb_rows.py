@@ -16,7 +16,6 @@ from payloads.focus.joint_documents import DETECTORS_PRODUCT, REPORT_PRODUCT, Jo
 from payloads.focus.observatory_frame import physical_rotator_deg
 from payloads.focus.optics import OPTICS_BY_CAMERA
 from rapid.base.runtime.numbers import is_number
-from rapid.base.text.stored_records import read_record
 from rapid.definitions.camera.models import DetectorPurpose
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.metrics import metric_catalogue
@@ -331,7 +330,7 @@ def read_zernikes(summary: ExposureSummary, products: ProductsStore | None) -> d
             REPORT_PRODUCT in summary.products
             and (rotator_deg := physical_rotator_deg(summary.info, camera)) is not None
         ):
-            report = read_record(JointReport, products.get(summary.products[REPORT_PRODUCT]))
+            report = JointReport.model_validate_json(products.get(summary.products[REPORT_PRODUCT]))
             return zernikes_by_detector(report, camera, rotator_deg=rotator_deg)
     except NotFoundError:
         log.warning("the wavefront was deleted, so its Zernikes are left out", exposure_id=summary.exposure)

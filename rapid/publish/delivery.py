@@ -9,17 +9,16 @@ import asyncio
 import contextlib
 import time
 from collections.abc import Callable, Mapping
-from dataclasses import dataclass
-from datetime import UTC, datetime
 from functools import partial
-from typing import Any, Protocol
+from typing import Any
 
 import structlog
 
 from rapid.base.runtime.backoff import wait_for_event
+from rapid.base.runtime.clock import utc_now
 from rapid.base.runtime.outage import Outage
 from rapid.base.runtime.threads import in_thread
-from rapid.board.publishing.status import DestinationStatus, SentRow
+from rapid.coordination.publishing.status import DestinationStatus, SentRow
 from rapid.errors import StoreError
 from rapid.publish.messages import OutboxMessage
 from rapid.publish.metrics import PublishMetrics
@@ -37,6 +36,9 @@ CHUNK_SIZE = 20
 
 MAX_RETRIED = 200
 """Maximum number of failed results that are retried at startup. It is limited because some failures are permanent."""
+
+LAST_DAY_OBS = 99_999_999
+"""A ``day_obs`` later than any real one."""
 
 MAX_WAITING = 2000
 """Maximum number of results in the outbox. More may wait in the ledger."""
@@ -99,38 +101,14 @@ async def close_destination(destination: ResultsDestination) -> None:
         log.warning("a destination that does not respond is left open", destination=destination.name)
 
 
-@dataclass(frozen=True)
-class DeliveryCheckpoint:
-    """What a destination had already received when it was added to the ledger; see `DeliveryLedger.begin`."""
-
-    since: datetime | None = None
-    first_night: int = 0
-
-
-class LegacyDeliveryState(Protocol):
-    """The delivery state of earlier releases, which had no ledger."""
-
-    async def delivered_to(self, destination: str) -> DeliveryCheckpoint:
-        """Return what a destination has received."""
-        ...
-
-    def unsent(self, destination: str) -> list[tuple[int, str, str]]:
-        """Return the exposure, pipeline and run of summaries that are undelivered despite the checkpoint."""
-        ...
-
-    def forget(self, destination: str) -> None:
-        """Remove the entries that are now in the ledger."""
-        ...
-
-
 class Delivery:
     """Keeps one destination up to date with the results store.
 
     Parameters
     ----------
-    former
-        The delivery state of earlier releases. It is read when a destination is first added to the ledger, unless the
-        destination receives all runs. Without it, a new destination is assumed to have received nothing.
+    n_nights
+        Number of recent nights that a destination gets when it is first added to the ledger; None for all nights. One
+        that receives all runs always gets all nights.
     look_s
         Polling interval of the ledger [s]. A new summary triggers a search at once.
     **outbox
@@ -143,7 +121,7 @@ class Delivery:
         results: ResultsStore,
         *,
         camera: str,
-        former: LegacyDeliveryState | None = None,
+        n_nights: int | None = None,
         look_s: float = 10.0,
         metrics: PublishMetrics | None = None,
         **outbox: Any,
@@ -159,7 +137,7 @@ class Delivery:
         """The key of this delivery in the ledger: the destination's name there, and the camera."""
 
         self.has_calibs = not destination.run
-        self._legacy_state = None if self.has_calibs else former
+        self._n_nights = None if self.has_calibs else n_nights
         self._poll_s = look_s
         self._metrics = metrics or PublishMetrics()
         settings = {"max_waiting": MAX_WAITING, "max_age_s": float("inf"), **destination.outbox, **outbox}
@@ -170,11 +148,6 @@ class Delivery:
 
         self._n_undelivered = 0
         self._counted_at = -COUNT_INTERVAL_S
-
-    @property
-    def here(self) -> tuple[str, str]:
-        """The former name of `ledger_key`."""
-        return self.ledger_key
 
     async def run(self, stop: asyncio.Event) -> None:
         """Send until ``stop`` is set."""
@@ -220,17 +193,17 @@ class Delivery:
             await in_thread(self._destination.prepare, camera)
         except Exception as error:  # noqa: BLE001 - see `ResultsDestination.prepare`
             log.warning("destination cannot be prepared yet", destination=self.name, error=str(error)[:300])
-        if (ledger_name, camera) not in await in_thread(self._ledger.places):
-            legacy_state = self._legacy_state
-            checkpoint = await legacy_state.delivered_to(self.name) if legacy_state else DeliveryCheckpoint()
-            await in_thread(self._ledger.begin, ledger_name, camera, **vars(checkpoint))
-        if self._legacy_state is not None:
-            await in_thread(self._import_legacy_state, self._legacy_state)
+        if (ledger_name, camera) not in await in_thread(self._ledger.list_destinations):
+            first_night = await in_thread(self._find_first_night, camera)
+            await in_thread(self._ledger.begin, ledger_name, camera, first_night=first_night)
         await in_thread(self._ledger.retry_rejected, ledger_name, camera, limit=MAX_RETRIED)
 
-    def _import_legacy_state(self, former: LegacyDeliveryState) -> None:
-        self._ledger.make_due(*self.ledger_key, former.unsent(self.name))
-        former.forget(self.name)
+    def _find_first_night(self, camera: str) -> int:
+        """Return the first night whose results a new destination gets."""
+        if self._n_nights is None:
+            return 0
+        recent_nights = self._results.nights(camera)[: self._n_nights]
+        return min((day_obs for day_obs, _ in recent_nights), default=LAST_DAY_OBS)
 
     async def offer_due(self) -> int:
         """Put the most urgent undelivered results into the outbox; return their number.
@@ -276,7 +249,7 @@ class Delivery:
 
     def _make_message(self, due: DueSummary, rank: tuple[int, ...]) -> OutboxMessage:
         sent_rows: list[SentRow | None] = []
-        now = datetime.now(UTC)
+        now = utc_now()
 
         def build_body() -> bytes | None:
             results, camera = self._results, self.ledger_key[1]

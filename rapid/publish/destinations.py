@@ -3,7 +3,7 @@
 import asyncio
 from typing import Protocol
 
-from rapid.board.publishing.status import DestinationStatus
+from rapid.coordination.publishing.status import DestinationStatus
 
 
 class RowSink(Protocol):

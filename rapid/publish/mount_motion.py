@@ -12,7 +12,6 @@ import structlog
 
 from payloads.mount.metrics import IMAGE_MOTION_METRIC, TIMEBASE_METRIC, add_fwhm_share, get_time_span
 from rapid.base.text.plurals import pluralize
-from rapid.base.text.stored_records import read_record
 from rapid.outside.telemetry.influx import TelemetryError, TelemetryReader, read_mount
 from rapid.outside.telemetry.models import TelemetryConfig
 from rapid.publish.delivery import ResultsDestination
@@ -97,7 +96,7 @@ class MountMotionDestination(ResultsDestination):
         DeferredError
             Raised if the telemetry is not there yet.
         """
-        summary = read_record(ExposureSummary, data)
+        summary = ExposureSummary.model_validate_json(data)
         span = get_time_span(summary)
         first_query_s = self._first_query_s.setdefault(parcel.key, time.monotonic())
         metrics: dict[str, Scalar] = {IMAGE_MOTION_METRIC: None}  # displays then show that the value is missing

@@ -22,16 +22,17 @@ import math
 import time
 from collections.abc import Callable
 from dataclasses import dataclass, field, replace
-from datetime import UTC, datetime
+from datetime import datetime
 
 import structlog
 
 from rapid.base.runtime.backoff import backoff_delay, wait_for_event
+from rapid.base.runtime.clock import utc_now
 from rapid.base.runtime.lru_cache import LruCache
 from rapid.base.runtime.numbers import clamp
 from rapid.base.runtime.tasks import cancel
 from rapid.base.runtime.threads import in_thread
-from rapid.board.publishing.status import DestinationStatus, UndeliveredMessage
+from rapid.coordination.publishing.status import DestinationStatus, UndeliveredMessage
 from rapid.errors import RapidError, Retry
 from rapid.publish.messages import Destination, OutboxMessage, checksum
 from rapid.publish.metrics import PublishMetrics
@@ -222,14 +223,6 @@ class Outbox:
         self._changed.set()
         return True
 
-    def know(self, checksums: dict[str, str]) -> None:
-        """Call `record_checksums`, by its former name."""
-        self.record_checksums(checksums)
-
-    def offer(self, parcel: OutboxMessage) -> bool:
-        """Call `enqueue`, by its former name."""
-        return self.enqueue(parcel)
-
     def _drop_least_urgent(self) -> None:
         least_urgent = max(self._waiting.values())
         del self._waiting[least_urgent.message.key]
@@ -366,7 +359,7 @@ class Outbox:
                     self._n_sent += 1
                     self._checksums[message.key] = md5
                     self._metrics.sent(self._destination.name, len(data), time.monotonic() - begin)
-                    self._last_sent, self._last_error = datetime.now(UTC), None
+                    self._last_sent, self._last_error = utc_now(), None
                     self._given_up, self._last_reason = [], ""
                     self._record_available()
             for key in message.obsolete:
@@ -434,7 +427,7 @@ class Outbox:
         """Back off, because the destination is unavailable or has requested it."""
         self._backoff.record_failure(time.monotonic(), retry_after_s=retry_after_s, is_first_failure=is_first_failure)
         if self._down_since is None and self._backoff.n_failures >= 2:
-            self._down_since = datetime.now(UTC)
+            self._down_since = utc_now()
             log.warning("destination is unavailable", destination=self._destination.name, error=self._last_error)
             self._metrics.is_up(self._destination.name, up=False)
             self.on_change()
@@ -443,9 +436,7 @@ class Outbox:
         key = entry.message.key
         self._n_dead_letters += 1
         self._given_up = [*self._recent_given_up[:1], time.monotonic()]
-        failed_message = UndeliveredMessage(
-            key=key, error=reason, failures=max(entry.failures, 1), at=datetime.now(UTC)
-        )
+        failed_message = UndeliveredMessage(key=key, error=reason, failures=max(entry.failures, 1), at=utc_now())
         self._dead_letters[key] = failed_message
         self._versions.pop(key, None)  # if offered again, it gets new attempts
         self._metrics.dead.labels(destination=self._destination.name).inc()

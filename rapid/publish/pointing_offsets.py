@@ -14,7 +14,7 @@ from typing import Any
 import numpy as np
 import structlog
 
-from payloads.astrometry.matching import unproject
+from payloads.astrometry.projections import unproject
 from payloads.measured import get_number
 from rapid.base.runtime.atomic_files import write_atomically
 from rapid.base.runtime.numbers import wrap_to_180_deg

@@ -9,18 +9,19 @@ import asyncio
 import time
 from collections import deque
 from collections.abc import Callable, Coroutine, Mapping, Sequence
-from datetime import UTC, datetime
+from datetime import datetime
 from itertools import islice
 from typing import Any
 
 import structlog
 
 from rapid.base.runtime.backoff import wait_for_event
+from rapid.base.runtime.clock import utc_now
 from rapid.base.runtime.outage import Outage
 from rapid.base.runtime.tasks import background_tasks, cancel, run_unless_set, wait_for_first
 from rapid.base.runtime.threads import in_thread
-from rapid.board.publishing.status import DestinationStatus, PublishStatus, SentRow
-from rapid.board.publishing.store import put_sent, put_status
+from rapid.coordination.publishing.status import DestinationStatus, PublishStatus, SentRow
+from rapid.coordination.publishing.store import put_sent, put_status
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.exposure.ids import exposure_id_to_day_obs
 from rapid.definitions.exposure.stored_metadata import StoredMetadata
@@ -32,11 +33,10 @@ from rapid.publish.destinations import RowSink
 from rapid.publish.metrics import PublishMetrics
 from rapid.publish.outbox import Outbox
 from rapid.publish.rubintv.bucket import find_settled_uploads
-from rapid.publish.rubintv.cluster_status import ClusterView, decide_streams, put_streams
+from rapid.publish.rubintv.cluster_status import ClusterSnapshot, decide_streams, put_streams
 from rapid.publish.rubintv.decide import make_queued_exposure
 from rapid.publish.rubintv.publisher import RubinTVPublisher
 from rapid.redaction import hide_known_secrets
-from rapid.stores.alerts.models import ALERT_EVENT_KEY
 from rapid.stores.results.models import ExposureSummary
 from rapid.stores.results.night import PAGE_SIZE, iter_summaries
 from rapid.stores.results.store import ResultsStore
@@ -67,7 +67,7 @@ _RESULT_CHANGE_EVENTS = _SUMMARY_CHANGE_EVENTS | {EventKind.CALIB_CERTIFIED}
 
 
 def _concerns_sinks(event: Event) -> bool:
-    has_alert_changed = ALERT_EVENT_KEY in event.data and event.data.get("status") != "update"
+    has_alert_changed = event.kind is EventKind.ALERT_CHANGED and event.data.get("status") != "update"
     return event.kind in _RESULT_CHANGE_EVENTS or has_alert_changed
 
 
@@ -126,7 +126,7 @@ class Publisher:
         self._bucket_recheck_delay_s = settle_s
         self._sent_rows: list[SentRow] = []
         self._metrics = metrics or PublishMetrics()
-        self._today = today or (lambda: load_camera(camera).day_obs_at(datetime.now(UTC)))
+        self._today = today or (lambda: load_camera(camera).day_obs_at(utc_now()))
         self._last_event_id = "0-0"
         self._handled_event_id = ""
         self._is_making_reports = False
@@ -377,7 +377,7 @@ class Publisher:
 
     def _report_problem(self, text: str) -> None:
         self._metrics.unreadable.inc()
-        self._problems.appendleft(f"{datetime.now(UTC):%H:%M:%S} {hide_known_secrets(text)}"[:300])
+        self._problems.appendleft(f"{utc_now():%H:%M:%S} {hide_known_secrets(text)}"[:300])
 
     # The night's report
 
@@ -418,7 +418,7 @@ class Publisher:
         while True:
             try:
                 if self._cluster_status_interval_s is not None:
-                    view = ClusterView(
+                    view = ClusterSnapshot(
                         await self._job_queue.status(), await self._newest_batches(), tuple(self._destinations())
                     )
                     await self._job_queue.connection.run(put_streams(decide_streams(camera, view)))

@@ -25,11 +25,12 @@ from rapid.stores.nightlog.models import LogEntry
 from rapid.stores.nightlog.night import (
     load_compact_exposure_summaries,
     name_entries,
-    read_observer_grades,
     select_main_pipeline_summaries,
 )
+from rapid.stores.nightlog.opinions import decide_grades, read_opinions
 from rapid.stores.nightlog.store import NightLog
 from rapid.stores.results.models import ExposureSummary
+from rapid.stores.results.night import iter_summaries
 from rapid.stores.results.store import ResultsStore
 
 MAX_EXCLUSIONS = 1000
@@ -96,6 +97,9 @@ class Handover(ReportModel):
     stops: list[NightStateChange] = Field(
         default_factory=list, description="The pauses and the end of the night, if a reason was given."
     )
+    earlier_stops: dict[int, list[NightStateChange]] = Field(
+        default_factory=dict, description="Those of the same earlier nights as the notes, by night."
+    )
     clock_readings: list[ClockReading] = Field(default_factory=list, exclude=True)
 
     def format_time(self, time: datetime, pattern: str = "%H:%M") -> str:
@@ -144,12 +148,33 @@ def _read_stops(
     ]
 
 
+def _list_earlier_nights(results: ResultsStore, camera: str, day_obs: int) -> list[int]:
+    """Return the nights back to the last one that has observed the sky, newest first."""
+    nights = [night for night in results.list_days(camera) if night < day_obs][:MAX_EARLIER_NIGHTS]
+    for index, night in enumerate(nights):
+        if any(summary.is_sky for summary in iter_summaries(results, camera, day_obs=night, page=20)):
+            return nights[: index + 1]
+    return nights
+
+
+def _read_earlier_stops(
+    results: ResultsStore, camera: Camera, nights: Sequence[int], *, now: datetime
+) -> dict[int, list[NightStateChange]]:
+    store, stops = NightStateStore(results.engine), {}
+    for night in nights:
+        # The last exposures relate the clock of a simulated night to that of the computer.
+        last_exposures = results.summaries(camera.name, day_obs=night, limit=20)[::-1]
+        if of_night := _read_stops(store, camera, night, last_exposures, now=now):
+            stops[night] = of_night
+    return stops
+
+
 def _read_quoted_grades(results: ResultsStore, camera: str, alerts: Sequence[Alert]) -> dict[int, Judgement]:
     """Return the observers' grades of the exposures that some alerts quote."""
     quoted = {alert.problem.exposure_id for alert in alerts if alert.problem.exposure_id}
     grades: dict[int, Judgement] = {}
     for day_obs in set(map(exposure_id_to_day_obs, quoted)):
-        grades |= read_observer_grades(results, camera, day_obs)[0]
+        grades |= decide_grades(read_opinions(results, camera, day_obs), {})[0]
     return {exposure_id: grades[exposure_id] for exposure_id in quoted & grades.keys()}
 
 
@@ -163,7 +188,7 @@ def read_handover(
     now: datetime,
     earlier_alerts: Sequence[Alert] = (),
 ) -> Handover:
-    """Return the handover of a night, without the notes of earlier nights.
+    """Return the handover of a night.
 
     Parameters
     ----------
@@ -186,7 +211,9 @@ def read_handover(
     bracketed = [summary for summary in sorted_summaries if not summary.metrics.get("best_focus_outside_sweep")]
     best_focus_steps = _last_metric(bracketed, "best_focus_position")
     best_focus = best_focus_steps and best_focus_steps.model_copy(update={"value": best_focus_steps.value * unit_mm})
-    notes = [entry for entry in NightLog(results.engine).entries(camera.name, day_obs=day_obs) if entry.text]
+    night_log, earlier_nights = NightLog(results.engine), _list_earlier_nights(results, camera.name, day_obs)
+    notes = [entry for entry in night_log.entries(camera.name, day_obs=day_obs) if entry.text]
+    earlier_notes = night_log.list_notes(camera.name, first_night=min(earlier_nights, default=0), before=day_obs)
     return Handover(
         n_detectors=len(camera.detectors),
         n_imported=sum(summary.imported_from is not None for summary in exposures),
@@ -209,6 +236,8 @@ def read_handover(
         median_transparency=median(measurement.value for measurement in transparencies) if transparencies else None,
         min_transparency=min(transparencies, key=lambda measurement: measurement.value, default=None),
         notes=name_entries(results, notes),
+        earlier_notes=name_entries(results, earlier_notes),
+        earlier_stops=_read_earlier_stops(results, camera, earlier_nights, now=now),
     )
 
 

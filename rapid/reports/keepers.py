@@ -11,7 +11,7 @@ from pydantic import TypeAdapter
 from payloads.night.season import GradedExposure, grade_exposures
 from payloads.night.targets import CountedExposure
 from payloads.verdict.limits import CHECK_DECIMALS
-from rapid.base.text.stored_records import read_record
+from rapid.base.runtime.memo import Memo
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.camera.store import load_camera
 from rapid.errors import ConfigurationError
@@ -41,12 +41,12 @@ class GradedNight:
     @cached_property
     def counted(self) -> list[CountedExposure]:
         """The exposures, with only the fields from which the totals follow."""
-        return read_record(_COUNTED, self.document.partition(b"\n")[0])
+        return _COUNTED.validate_json(self.document.partition(b"\n")[0])
 
     @cached_property
     def exposures(self) -> list[GradedExposure]:
         """The exposures, in the order in which they were taken."""
-        return read_record(_EXPOSURES, self.document.partition(b"\n")[2])
+        return _EXPOSURES.validate_json(self.document.partition(b"\n")[2])
 
 
 def graded_exposures(
@@ -65,14 +65,20 @@ def graded_exposures(
 
 
 def apply_grades(
-    results: ResultsStore, camera: Camera, day_obs: int, summaries: Sequence[ExposureSummary], hindsight: Hindsight
+    results: ResultsStore,
+    camera: Camera,
+    day_obs: int,
+    summaries: Sequence[ExposureSummary],
+    hindsight: Hindsight,
+    *,
+    memo: Memo | None = None,
 ) -> list[GradedExposure]:
-    """Return the exposures of a night with their hindsight and the observers' grades."""
+    """Return the exposures of a night with their hindsight and the observers' grades. A ``memo`` is of this night."""
     stored = select_main_pipeline_summaries(summaries)
     night = grade_night(results, camera.name, day_obs, hindsight.revise(stored))
     limits = ObserverLimitStore(results.engine).list_in_force(camera.name, day_obs)
     checked_limits = {(limit.requirement, round(limit.value, CHECK_DECIMALS)) for limit in limits}
-    return grade_exposures(night, camera, stored, checked_limits)
+    return grade_exposures(night, camera, stored, checked_limits, memo=memo)
 
 
 class SettledNights:

@@ -1,33 +1,31 @@
-"""Say what a limit would reject in a night, and suggest a limit that explains the observers' overrides."""
+"""Say how a limit would change the grades of a night, and suggest a limit that explains the observers' overrides."""
 
 import math
 import statistics
-import threading
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from pathlib import Path
 
 from pydantic import Field
 
 from payloads.verdict.grades import Judgement, LimitedQuantity
-from payloads.verdict.limits import make_check
-from payloads.verdict.verdict import Check
+from payloads.verdict.verdict import Verdict
+from rapid.definitions.camera.models import Camera
 from rapid.documents import FrozenModel
+from rapid.judging.hindsight import Hindsight
 from rapid.judging.verdicts import revise_verdicts
-from rapid.stores.nightlog.models import collect_overrides
-from rapid.stores.nightlog.night import load_compact_exposure_summaries, select_main_pipeline_summaries
+from rapid.stores.nightlog.models import collect_grades
+from rapid.stores.nightlog.night import select_main_pipeline_summaries
+from rapid.stores.nightlog.opinions import NO_OPINION, decide_grades, read_opinions
 from rapid.stores.nightlog.store import NightLog
-from rapid.stores.results.observer_input import read_observer_input
-from rapid.stores.results.observer_limits import ObserverLimitStore, make_requirement
+from rapid.stores.results.models import ExposureSummary
+from rapid.stores.results.observer_limits import (
+    OBSERVERS_QUANTITIES,
+    TRIAL_SOURCE,
+    ObserverLimitStore,
+    make_requirement,
+)
 from rapid.stores.results.store import ResultsStore
 
-GENEROUS_LIMITS = {
-    LimitedQuantity.IMAGE_QUALITY: 1e4,
-    LimitedQuantity.ELLIPTICITY: 1.0,
-    LimitedQuantity.TRANSPARENCY: 1e-4,
-    LimitedQuantity.SKY: 1e6,
-}
-"""The quantities that an observer can limit. Judging with these limits shows which value each exposure is checked by."""
-TRIAL_SOURCE = "a trial"
 MIN_OVERRIDES = 3
 """Number of overrides from which a limit is suggested. One or two are the worst in some quantity by chance."""
 MIN_CONTRASTS = {
@@ -41,7 +39,15 @@ MIN_CONTRASTS = {
 Anything that drifts sets a night's last exposures apart, and so tight a limit would reject most of another night.
 """
 
-ChecksByExposure = Mapping[int, Check]
+ValuesByExposure = Mapping[int, float]
+
+
+class GradeChange(FrozenModel):
+    """An exposure whose grade a limit would change."""
+
+    exposure_id: int
+    before: Judgement
+    after: Judgement
 
 
 class LimitTrial(FrozenModel):
@@ -57,32 +63,34 @@ class LimitTrial(FrozenModel):
     )
     rejected: list[int] = Field(description="The exposures beyond it, except those that an observer wants to keep.")
     n_kept: int = Field(description="Number of exposures beyond it that keep an observer's Good or Usable.")
+    changes: list[GradeChange] = Field(default_factory=list, description="All changes of the grades that count.")
+    n_bad: tuple[int, int] = Field(default=(0, 0), description="Number of Bad exposures of the sky, before and after.")
+
+
+def _list_beyond(quantity: LimitedQuantity, limit: float, values: ValuesByExposure) -> list[int]:
+    return [one for one, value in values.items() if (value > limit if quantity.is_upper else value < limit)]
 
 
 def try_limit(
-    quantity: LimitedQuantity, limit: float, checks: ChecksByExposure, grades: Mapping[int, Judgement]
+    quantity: LimitedQuantity, limit: float, values: ValuesByExposure, grades: Mapping[int, Judgement]
 ) -> LimitTrial:
-    """Return what a limit would do to exposures with these checks of its quantity, and these grades by observers."""
-    beyond = [
-        exposure_id
-        for exposure_id, check in checks.items()
-        if make_check(quantity, check.value, limit, TRIAL_SOURCE).judgement.is_miss
-    ]
+    """Return what a limit would do to exposures with these values of its quantity, and these grades by observers."""
+    beyond = _list_beyond(quantity, limit, values)
     rejected = [exposure_id for exposure_id in beyond if grades.get(exposure_id, Judgement.BAD) is Judgement.BAD]
     return LimitTrial(
         requirement=quantity,
         limit=limit,
         title=quantity.label,
-        unit=next((check.unit for check in checks.values()), quantity.unit),
+        unit=quantity.unit,
         is_upper=quantity.is_upper,
-        n_checked=len(checks),
+        n_checked=len(values),
         rejected=rejected,
         n_kept=len(beyond) - len(rejected),
     )
 
 
 def suggest_limit(
-    checks: Mapping[LimitedQuantity, ChecksByExposure], grades: Mapping[int, Judgement], overridden: frozenset[int]
+    values: Mapping[LimitedQuantity, ValuesByExposure], grades: Mapping[int, Judgement], overridden: frozenset[int]
 ) -> LimitTrial | None:
     """Return the limit that rejects the exposures which were overridden to Bad, and the fewest others.
 
@@ -91,10 +99,10 @@ def suggest_limit(
     """
     unwanted = [exposure_id for exposure_id in overridden if grades.get(exposure_id) is Judgement.BAD]
     trials = []
-    for quantity, of_quantity in checks.items():
+    for quantity, of_quantity in values.items():
         # With this sign, a larger number is always the worse one.
         sign = 1.0 if quantity.is_upper else -1.0
-        badness = {exposure_id: sign * check.value for exposure_id, check in of_quantity.items() if check.value}
+        badness = {exposure_id: sign * value for exposure_id, value in of_quantity.items() if value}
         if len(unwanted) < MIN_OVERRIDES or not badness.keys() >= set(unwanted):
             continue
         mildest = min(badness[exposure_id] for exposure_id in unwanted)
@@ -124,51 +132,88 @@ def _round_between(low: float, high: float) -> float:
     return round((low + high) / 2, math.ceil(-math.log10(0.9 * (high - low))))
 
 
+def list_unexplained_overrides(results: ResultsStore, camera: str, day_obs: int) -> frozenset[int]:
+    """Return the exposures that were overridden since a limit was last accepted; none if too few suggest a limit."""
+    accepted = [limit.created_at for limit in ObserverLimitStore(results.engine).list_in_force(camera, day_obs)]
+    overridden = frozenset(
+        entry.exposure_id
+        for entry in NightLog(results.engine).entries(camera, day_obs=day_obs)
+        if entry.exposure_id and entry.is_override and all(entry.created_at > time for time in accepted)
+    )
+    return overridden if len(overridden) >= MIN_OVERRIDES else frozenset()
+
+
 class LimitTrials:
-    """Tries limits on a camera's nights. The night is judged once for many trials. Threads may share it."""
+    """Tries limits on the stored values of one night. Only an exposure whose grade a limit may raise is judged again.
 
-    def __init__(self, results: ResultsStore, camera: str, *, run: str, requirements: Path | None) -> None:
-        self._results, self._camera, self._run, self._requirements = results, camera, run, requirements
-        self._limits = ObserverLimitStore(results.engine)
-        self._checks: dict[LimitedQuantity, dict[int, Check]] = {}
-        self._checked: object = None
-        self._judging = threading.Lock()
+    Parameters
+    ----------
+    summaries
+        The stored summaries of the night.
+    """
 
-    def try_limit(self, day_obs: int, quantity: LimitedQuantity, limit: float) -> LimitTrial:
-        """Return what a limit on one of the `GENEROUS_LIMITS` would do."""
-        grades = collect_overrides(NightLog(self._results.engine).entries(self._camera, day_obs=day_obs))
-        return try_limit(quantity, limit, self._read_checks(day_obs)[quantity], grades)
+    def __init__(
+        self,
+        results: ResultsStore,
+        camera: Camera,
+        day_obs: int,
+        summaries: Iterable[ExposureSummary],
+        hindsight: Hindsight,
+        *,
+        requirements: Path | None,
+    ) -> None:
+        self._results, self._camera, self._day_obs = results, camera, day_obs
+        self._summaries = [summary for summary in select_main_pipeline_summaries(summaries) if summary.is_sky]
+        self._hindsight, self._requirements = hindsight, requirements
 
-    def suggest(self, day_obs: int) -> LimitTrial | None:
-        """Return a limit that explains the overrides which were made since a limit was last accepted."""
-        entries = NightLog(self._results.engine).entries(self._camera, day_obs=day_obs)
-        accepted = [limit.created_at for limit in self._limits.list_in_force(self._camera, day_obs)]
-        overridden = frozenset(
-            entry.exposure_id
-            for entry in entries
-            if entry.exposure_id and entry.is_override and all(entry.created_at > time for time in accepted)
-        )
-        if len(overridden) < MIN_OVERRIDES:
-            return None
-        return suggest_limit(self._read_checks(day_obs), collect_overrides(entries), overridden)
+    def try_limit(self, quantity: LimitedQuantity, limit: float) -> LimitTrial:
+        """Return what a limit on one of the `OBSERVERS_QUANTITIES` would do."""
+        opinions, values = read_opinions(self._results, self._camera.name, self._day_obs), self._list_values(quantity)
+        verdicts = {one.exposure: verdict for one in self._summaries if (verdict := self._hindsight.get_verdict(one))}
+        computed = {exposure_id: verdict.judgement for exposure_id, verdict in verdicts.items()}
 
-    def _read_checks(self, day_obs: int) -> Mapping[LimitedQuantity, ChecksByExposure]:
-        results, camera = self._results, self._camera
-        in_force = self._limits.read_requirements(camera, day_obs, self._requirements)
-        state = day_obs, results.nights(camera), in_force, read_observer_input(results.engine, camera)
-        with self._judging:
-            if state != self._checked:
-                self._checks, self._checked = self._judge(day_obs), state
-            return self._checks
-
-    def _judge(self, day_obs: int) -> dict[LimitedQuantity, dict[int, Check]]:
-        summaries = load_compact_exposure_summaries(self._results, self._camera, day_obs, run=self._run)
-        trial = [make_requirement(self._camera, *item, source=TRIAL_SOURCE) for item in GENEROUS_LIMITS.items()]
-        checks: dict[LimitedQuantity, dict[int, Check]] = {quantity: {} for quantity in GENEROUS_LIMITS}
-        for summary, verdict in revise_verdicts(
-            select_main_pipeline_summaries(summaries), self._results, requirements=self._requirements, trial=trial
+        tried = dict.fromkeys(_list_beyond(quantity, limit, values), Judgement.BAD)
+        may_rise = {one for one, verdict in verdicts.items() if one not in tried and _may_rise(verdict, quantity)}
+        for summary, revised in revise_verdicts(
+            [summary for summary in self._summaries if summary.exposure in may_rise],
+            self._results,
+            requirements=self._requirements,
+            trial=[make_requirement(self._camera.name, quantity, limit, source=TRIAL_SOURCE)],
         ):
-            for check in verdict.checks:
-                if check.value is not None and (check.requirement, check.limit) in GENEROUS_LIMITS.items():
-                    checks[LimitedQuantity(check.requirement)][summary.exposure] = check
-        return checks
+            tried[summary.exposure] = revised.verdict.judgement
+
+        before, after = (
+            {one: opinions.get(one, NO_OPINION).apply(grade) or grade for one, grade in grades.items()}
+            for grades in (computed, computed | tried)
+        )
+        changes = [
+            GradeChange(exposure_id=exposure_id, before=grade, after=after[exposure_id])
+            for exposure_id, grade in before.items()
+            if after[exposure_id] is not grade
+        ]
+        n_bad = tuple(list(grades.values()).count(Judgement.BAD) for grades in (before, after))
+        overrides, _ = decide_grades(opinions, dict.fromkeys(opinions, Judgement.BAD))
+        outcome = {"changes": changes, "n_bad": n_bad}
+        if quantity is LimitedQuantity.IMAGE_QUALITY and not self._camera.has_pixel_scale:
+            return try_limit(quantity, limit, values, overrides).model_copy(update=outcome | {"unit": "px"})
+        return try_limit(quantity, limit, values, overrides).model_copy(update=outcome)
+
+    def suggest(self, overridden: frozenset[int]) -> LimitTrial | None:
+        """Return a limit that explains some overrides."""
+        entries = NightLog(self._results.engine).entries(self._camera.name, day_obs=self._day_obs)
+        values = {quantity: self._list_values(quantity) for quantity in OBSERVERS_QUANTITIES}
+        found = suggest_limit(values, collect_grades(entries), overridden)
+        return self.try_limit(found.requirement, found.limit) if found else None
+
+    def _list_values(self, quantity: LimitedQuantity) -> ValuesByExposure:
+        values = ((summary.exposure, self._hindsight.get_values(summary).get(quantity)) for summary in self._summaries)
+        return {exposure_id: value for exposure_id, value in values if value is not None}
+
+
+def _may_rise(verdict: Verdict, quantity: LimitedQuantity) -> bool:
+    """Return whether a limit that an exposure meets may excuse something that lowers its grade."""
+    if verdict.judgement is Judgement.GOOD:
+        return False
+    missed = {check.requirement for check in verdict.checks if check.judgement.is_miss}
+    is_explained = any(cause.explains(quantity) for cause in verdict.causes_to_correct)
+    return is_explained or not missed.isdisjoint({quantity, LimitedQuantity.EFFECTIVE_TIME})

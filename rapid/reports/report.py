@@ -1,7 +1,7 @@
 """The report of a night: exposures, use of the dark hours, quality, missing results with reasons, comments."""
 
 from collections.abc import Sequence
-from datetime import UTC, datetime
+from datetime import datetime
 from pathlib import Path
 from typing import Any
 
@@ -13,11 +13,12 @@ from payloads.night.quality import count_exposures, make_time_series, summarize_
 from payloads.night.wording import format_day
 from payloads.verdict.requirements import LimitedQuantity, load_requirements
 from rapid import __version__
+from rapid.base.runtime.clock import utc_now
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.detector_files import extract_file_name
+from rapid.definitions.exposure.expected_detectors import detectors_not_read_out
 from rapid.definitions.exposure.ids import exposure_id_to_day_obs
 from rapid.definitions.exposure.names import name_exposure
-from rapid.definitions.exposure.skipped_detectors import detectors_not_read_out
 from rapid.definitions.exposure.times import as_utc, day_obs_at
 from rapid.documents import from_attributes
 from rapid.errors import ConfigurationError
@@ -27,7 +28,7 @@ from rapid.reports.handover import read_handover
 from rapid.reports.report_models import FailureCount, MissingReport, NightReport, Regraded
 from rapid.stores.alerts.models import Alert
 from rapid.stores.alerts.store import AlertStore
-from rapid.stores.nightlog.models import collect_flags
+from rapid.stores.nightlog.models import collect_flags, select_entries_in_force
 from rapid.stores.nightlog.night import NOT_MISSING, Night, grade_night, load_compact_exposure_summaries, name_entries
 from rapid.stores.nightlog.night import select_main_pipeline_summaries as select_main_pipeline_summaries
 from rapid.stores.nightlog.store import NightLog
@@ -63,7 +64,7 @@ def night_report(
     StoreError
         Raised if the results store is unavailable.
     """
-    now = now or datetime.now(UTC)
+    now = now or utc_now()
     hindsight = hindsight or Hindsight()
     if stored_summaries is None:
         stored_summaries = load_compact_exposure_summaries(results, camera.name, day_obs, run=run)
@@ -125,7 +126,7 @@ def night_report(
             *summarize_calib_exposures(summary for summary in summaries if not summary.is_build),
             *summarize_masters(calibs),
         ],
-        comments=comments,
+        comments=select_entries_in_force(comments),
         flags=collect_flags(comments),
         kept={summary.exposure: summary.kept_note for summary in night.exposures if summary.kept_note},
     )

@@ -43,7 +43,7 @@ def read_alerts(settings: RoleSettings) -> AlertFile:
     tolerances = [
         rule
         for tile, tolerance in tolerance_ranges
-        for rule in tolerance_rules(tile, low=tolerance.low, high=tolerance.high, explanation=tolerance.why)
+        for rule in tolerance_rules(tile, low=tolerance.low, high=tolerance.high, explanation=tolerance.reason)
     ]
     alert_file = load_alerts(settings.alerts, tolerances=tolerances)
     return add_notified(alert_file, settings.notify.get_secret_value().split()) if settings.notify else alert_file
@@ -107,7 +107,7 @@ def make_alert_senders(
 
 def make_outage_alerts(settings: RoleSettings, camera: str, *, is_on_duty: Callable[[], bool]) -> "OutageAlerts":
     """Return what notifies the receivers while no alert can be stored."""
-    from rapid.board.health.reader import HealthReader
+    from rapid.coordination.health.reader import HealthReader
     from rapid.publish.alerts.compose import AlertMessageComposer
     from rapid.publish.alerts.outage import OutageAlerts
 

@@ -59,7 +59,7 @@ def read_policies(path: Path) -> list[ScalingPolicy]:
     """
     try:
         policies = TypeAdapter(list[ScalingPolicy]).validate_python(
-            read_yaml(path, model=list[ScalingPolicy], field="policy")
+            read_yaml(path, model=list[ScalingPolicy], kind="scaling policies", field="policy")
         )
     except ValidationError as error:
         field, reason = describe_file_error(error, path, ScalingPolicy)

@@ -6,6 +6,7 @@ from concurrent.futures import CancelledError
 from typing import TYPE_CHECKING
 
 from rapid.base.text.locations import split_locations
+from rapid.config import reveal_secret
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.duties import Duty
 from rapid.errors import ConfigurationError, Store, StoreError
@@ -72,12 +73,16 @@ def check_ingest(settings: RoleSettings) -> None:
         Raised, naming the field, if no source of files is set, the rules are not valid, or the Butler is not installed.
     """
     from rapid.ingest.files import load_rules
+    from rapid.ingest.models import UNPROTECTED_REASON
 
     if not settings.has_duty(Duty.BUTLER):
         raise ConfigurationError("shadow", "nothing is ingested in shadow mode; add `butler` to RAPID_DUTIES")
-    parse_kafka(settings.kafka)
+    kafka = parse_kafka(settings.kafka)
     if not (_get_raws_location(settings) or settings.ingest_buckets or settings.ingest_queues or settings.ingest_files):
         raise ConfigurationError("raws", "ingest needs a source of files: raws, ingest_buckets or ingest_queues")
+    takes_notifications = settings.ingest_secret or settings.ingest_without_secret or (kafka and kafka.notifications)
+    if settings.ingest_buckets and not takes_notifications:  # Nothing lists these buckets.
+        raise ConfigurationError("ingest_buckets", UNPROTECTED_REASON)
     if settings.ingest_files and not load_rules(settings.ingest_rules):
         raise ConfigurationError("ingest_files", "needs rules for these files: ingest_rules")
     daf_butler()  # raises `ConfigurationError` if the Butler is not installed
@@ -116,12 +121,12 @@ async def run_ingest(settings: RoleSettings, stop: asyncio.Event | None = None) 
     rules = load_rules(settings.ingest_rules)
     for url in (*split_locations(raws), settings.ingest_files):
         set_butler_s3_endpoint(url)
-    secret = settings.ingest_secret.get_secret_value() if settings.ingest_secret is not None else None
+    secret = reveal_secret(settings.ingest_secret) or None
     writer = make_writer(settings, camera, rules)
     name = settings.process_name("ingest")
     async with open_role(settings, stop, "ingest") as role:
         job_queue = role.job_queue
-        await open_with_retries(job_queue.load_lua_functions, stop)
+        await open_with_retries(job_queue.wait_until_usable, stop)
         ingested_files = IngestedFiles(
             settings.butler,
             camera,
@@ -131,7 +136,11 @@ async def run_ingest(settings: RoleSettings, stop: asyncio.Event | None = None) 
         n_days, output_folders = settings.ingest_days or None, settings.output_folders
         source = (
             open_source(
-                raws, camera=camera, n_days=n_days, is_done=ingested_files.contains, excluded_folders=output_folders
+                raws,
+                camera=camera,
+                n_days=n_days,
+                find_processed=ingested_files.find_among,
+                excluded_folders=output_folders,
             )
             if raws
             else None
@@ -154,7 +163,7 @@ async def run_ingest(settings: RoleSettings, stop: asyncio.Event | None = None) 
         endpoint = NotificationEndpoint(
             camera, job_queue, NotificationSettings(frozenset(buckets), rules=rules, secret=secret), source=source
         )
-        routers: tuple[APIRouter, ...] = (ingest_router(endpoint),)
+        routers: tuple[APIRouter, ...] = (ingest_router(endpoint, allows_no_secret=settings.ingest_without_secret),)
         kafka_relay = make_notification_relay(settings, camera, endpoint)
 
         probes = [make_location_probe(Store.RAWS, url) for url in settings.raw_locations]

@@ -11,7 +11,7 @@ from rapid.outside.kafka.subscription import Subscription, confluent_kafka
 from rapid.system.settings import RoleSettings
 
 if TYPE_CHECKING:
-    from rapid.board.next_visit.announcements import VisitAnnouncements
+    from rapid.coordination.next_visit.announcements import VisitAnnouncements
     from rapid.ingest.http import NotificationEndpoint
     from rapid.outside.arrival.bucket import BucketSource
     from rapid.outside.arrival.source import MergedSource
@@ -69,7 +69,7 @@ def make_visit_relay(settings: RoleSettings, announcements: "VisitAnnouncements"
     config = parse_kafka(settings.kafka)
     if config is None or not (config.visits or config.canceled):
         return None
-    from rapid.board.next_visit.topics import VisitTopics
+    from rapid.coordination.next_visit.topics import VisitTopics
     from rapid.outside.kafka.relay import RecordRelay
 
     confluent_kafka()  # raises `ConfigurationError` if the library is not installed

@@ -1,13 +1,16 @@
-"""Report the workers' start-up until they are ready. At the first start on a machine they compile Numba kernels."""
+"""Check Redis, and report the workers' start-up until they are ready. At the first start they compile Numba kernels."""
 
 import threading
 import time
 from collections.abc import Callable
 
 from payloads.kernel import progress, store
+from rapid.coordination.health.reports import check_writes
 from rapid.errors import StoreError
 from rapid.job_queue.client import JobQueue
 from rapid.job_queue.models import JobQueueStatus
+from rapid.job_queue.redis_errors import is_read_only
+from rapid.job_queue.redis_operation import Command, RedisOperation
 from rapid.system.first_compilation import MAX_KERNELS_AT_FIRST_RUN, run_second_compiler
 
 POLL_S = 1.0
@@ -21,6 +24,24 @@ TYPICAL_STARTUP_S = 5.0
 
 TYPICAL_KERNEL_COUNT = 20
 """Approximate number of kernels that workers compile at the first start."""
+
+REDIS_WAIT_S = 10.0
+"""Time that a site's Redis gets to start, or to finish a failover [s]."""
+
+
+def check_redis(redis_url: str, camera: str) -> None:
+    """Raise `StoreError` if a server cannot hold the job queue: it is unreachable, too old, or a read-only replica."""
+    with JobQueue(redis_url, camera, outage_s=REDIS_WAIT_S) as job_queue:
+        job_queue.connection.run(_list_functions())
+        try:
+            job_queue.execute(check_writes)
+        except StoreError as error:
+            if is_read_only(error):  # A full server is left to the roles, which report it and make room.
+                raise
+
+
+def _list_functions() -> RedisOperation[None]:
+    yield Command(("FUNCTION", "LIST", "LIBRARYNAME", "rapid*"))
 
 
 class WorkerStartup:

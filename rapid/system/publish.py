@@ -9,10 +9,8 @@ from typing import TYPE_CHECKING, Any
 from rapid.base.runtime.outage import Outage
 from rapid.base.runtime.plugins import DESTINATIONS, list_entry_points
 from rapid.base.runtime.tasks import background_tasks
-from rapid.board.control.store import AsyncControlStore
-from rapid.board.publishing.status import PublishStatus
-from rapid.board.publishing.store import get_status
 from rapid.config import reveal_secret
+from rapid.coordination.control.store import AsyncControlStore
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.duties import Duty
 from rapid.definitions.pipeline.store import default_pipeline_registry
@@ -21,7 +19,6 @@ from rapid.job_queue.client import AsyncJobQueue
 from rapid.job_queue.leadership import Leadership
 from rapid.job_queue.models import BatchKey, EventKind
 from rapid.publish.delivery import ResultsDestination, close_destination, offer_night
-from rapid.publish.former_queues import LegacyQueues
 from rapid.publish.metrics import PublishMetrics
 from rapid.publish.outbox import Outbox
 from rapid.publish.pointing_offsets import PointingOffsetFiles
@@ -40,7 +37,6 @@ from rapid.system.role_settings import has_destinations
 from rapid.system.settings import RoleSettings
 from rapid.system.starting import (
     StartingRole,
-    open_async_job_queue,
     open_results_with_retries,
     open_role,
     open_with_retries,
@@ -49,7 +45,7 @@ from rapid.system.starting import (
 from rapid.system.store_probes import make_results_probe
 
 if TYPE_CHECKING:
-    from rapid.publish.active_optics import ActiveOptics
+    from rapid.publish.active_optics import ActiveOpticsDestination
 
 NIGHT_PAGE = "/night?day_obs={day_obs}"
 
@@ -186,7 +182,9 @@ def _make_butler(settings: RoleSettings, camera: Camera, results: ResultsStore) 
     )
 
 
-def _make_active_optics(settings: RoleSettings, camera: Camera, parts: PublishParts = REAL_PARTS) -> "ActiveOptics":
+def _make_active_optics(
+    settings: RoleSettings, camera: Camera, parts: PublishParts = REAL_PARTS
+) -> "ActiveOpticsDestination":
     """Return the Butler repository from which the active optics system (MTAOS) reads; the Butler must be installed."""
     chain = settings.publish_aos_chain or f"{camera.name}/runs/quickLook"
     return parts.make_active_optics(
@@ -204,13 +202,13 @@ def _watch_wavefront_requests(
     """Return the task that answers overdue requests of the active optics, in a list, if that is a destination."""
     if not settings.publish_aos:
         return []
-    from rapid.publish.active_optics import ActiveOptics
+    from rapid.publish.active_optics import ActiveOpticsDestination
     from rapid.publish.active_optics_requests import RequestDeadlines
 
     return [
         RequestDeadlines(destination, job_queue, camera, may_send=leadership.is_held).run()
         for destination in destinations
-        if isinstance(destination, ActiveOptics)
+        if isinstance(destination, ActiveOpticsDestination)
     ]
 
 
@@ -322,16 +320,13 @@ async def _run_publisher(
     metrics = get_served_metrics(PublishMetrics)
     witness = _WitnessDetector(camera.witness_detector)
     job_queue = role.job_queue
-    await open_with_retries(job_queue.load_lua_functions, stop)
+    await open_with_retries(job_queue.wait_until_usable, stop)
     rubintv, outbox = _make_rubintv(settings, camera, results, metrics, witness, leadership, parts)
-    legacy_queues = LegacyQueues(
-        job_queue, results, settings.sinks_folder, camera=camera.name, n_nights=settings.publish_nights
-    )
     deliver = partial(
         parts.make_delivery,
         results=results,
         camera=camera.name,
-        former=legacy_queues,
+        n_nights=settings.publish_nights,
         metrics=metrics,
         may_send=leadership.is_held,
     )
@@ -441,9 +436,3 @@ def _summarise_outboxes(outboxes: list[Outbox | BucketCopy]) -> dict[str, object
         "n_dead": sum(status.n_dead for status in statuses),
         "dead": [message.model_dump(mode="json") for status in statuses for message in status.dead],
     }
-
-
-async def read_status(settings: RoleSettings) -> PublishStatus | None:
-    """Return the status that the publish role has written to Redis; None if no publish role is running."""
-    async with open_async_job_queue(settings) as job_queue:
-        return await job_queue.execute(get_status)

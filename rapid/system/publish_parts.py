@@ -9,7 +9,7 @@ from rapid.publish.role import Publisher
 from rapid.stores.results.store import ResultsStore
 
 if TYPE_CHECKING:
-    from rapid.publish.active_optics import ActiveOptics
+    from rapid.publish.active_optics import ActiveOpticsDestination
 
 
 class PublishParts:
@@ -31,13 +31,13 @@ class PublishParts:
         """Return the destination of a plugin."""
         return PluginDestination(name)
 
-    def make_active_optics(self, *arguments: Any, **options: Any) -> "ActiveOptics":
+    def make_active_optics(self, *arguments: Any, **options: Any) -> "ActiveOpticsDestination":
         """Return the destination of wavefronts. Raise `ConfigurationError` if the Butler is not installed."""
         from rapid.outside.butler.lazy_import import daf_butler
-        from rapid.publish.active_optics import ActiveOptics
+        from rapid.publish.active_optics import ActiveOpticsDestination
 
         daf_butler()
-        return ActiveOptics(*arguments, **options)
+        return ActiveOpticsDestination(*arguments, **options)
 
 
 REAL_PARTS = PublishParts()

@@ -8,8 +8,8 @@ from prometheus_client import REGISTRY
 from prometheus_client.core import CounterMetricFamily, GaugeMetricFamily, Metric
 from prometheus_client.registry import Collector
 
-from rapid.board.health.findings import FindingKind
-from rapid.board.health.reader import Health, HealthReader
+from rapid.coordination.health.findings import FindingKind
+from rapid.coordination.health.reader import HealthReader, HealthReading
 from rapid.job_queue.client import AsyncJobQueue
 from rapid.job_queue.models import JobQueueStatus
 
@@ -25,7 +25,7 @@ class QueueMetrics(Collector):
 
     def __init__(self, job_queue: AsyncJobQueue) -> None:
         self._reader = HealthReader(job_queue.connection.url, job_queue.instrument)
-        self._health = Health((), None, "not read yet")
+        self._health = HealthReading((), None, "not read yet")
 
     async def __aenter__(self) -> Self:
         REGISTRY.register(self)

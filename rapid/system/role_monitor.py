@@ -14,9 +14,9 @@ from rapid.base.runtime.reply_timeout import reply_timeout
 from rapid.base.runtime.store_probe import StoreProbe
 from rapid.base.runtime.threads import start_in_thread
 from rapid.base.text.name_lists import join_reasons
-from rapid.board.health.findings import MIN_FAILING_S, Finding, is_fault, list_findings
-from rapid.board.health.oddities import list_failures
-from rapid.board.health.reports import (
+from rapid.coordination.health.findings import MIN_FAILING_S, HealthFinding, is_fault, list_findings
+from rapid.coordination.health.oddities import list_failures
+from rapid.coordination.health.reports import (
     LAST_PUBLISHER,
     ProcessReport,
     check_writes,
@@ -24,7 +24,7 @@ from rapid.board.health.reports import (
     put_report,
     read_reports,
 )
-from rapid.board.health.self_check import SelfCheck
+from rapid.coordination.health.self_check import SelfCheck
 from rapid.errors import Store, StoreError
 from rapid.job_queue.client import AsyncJobQueue
 from rapid.job_queue.connection import AsyncConnection
@@ -57,8 +57,8 @@ HEAD_STAGES = frozenset({Stage.LEADING, Stage.LISTING, Stage.ENQUEUING})
 class RoleMonitor:
     """Probes the stores of this process, and reports on them and on its operations."""
 
-    def __init__(self, job_queue: AsyncJobQueue, *, role: str, process: str) -> None:
-        self.self_check = SelfCheck(process, role)
+    def __init__(self, job_queue: AsyncJobQueue, *, role: str, process: str, host: str = "") -> None:
+        self.self_check = SelfCheck(process, role, host)
         self.self_check.exchange = self.report
         self._prefix = job_queue.prefix
         self._connection = AsyncConnection(job_queue.connection.url, outage_s=0.0)  # It must not hide errors.
@@ -68,7 +68,7 @@ class RoleMonitor:
         self._reports: Sequence[ProcessReport] = ()
         self._leader = ""
         self._has_started = False
-        self._logged: list[Finding] = []
+        self._logged: list[HealthFinding] = []
         self._lock, self._is_due = asyncio.Lock(), asyncio.Event()
 
     def attach(self, probes: Sequence[StoreProbe], describe: Callable[[], Mapping[str, str]] | None = None) -> None:

@@ -41,7 +41,7 @@ class RoleSettings(Settings, DisplayOptions):
         default="redis://127.0.0.1:6379/0", description="URL of the Redis or Valkey server that holds the job queue."
     )
     valkey_password: SecretStr | None = Field(
-        default=None, description="Password for the Valkey server that `rapid up` starts; none if unset."
+        default=None, description="Password for the Valkey server that `rapid up` starts; a generated one if unset."
     )
     data: Path = Field(
         default=Path("rapid-data"),
@@ -112,7 +112,7 @@ class RoleSettings(Settings, DisplayOptions):
     workers: int | None = Field(
         default=None,
         ge=1,
-        description="Number of workers that `rapid up` starts; if unset, one per core, up to one per CCD.",
+        description="Number of workers that `rapid up` starts; if unset, one per core and CCD, as memory allows.",
     )
     gaia_url: str = Field(
         default="",
@@ -142,6 +142,11 @@ class RoleSettings(Settings, DisplayOptions):
         "They are used for exposures whose header has no seeing.",
     )
     name: str = Field(default="", description="Unique name of this process; made from its role and host if empty.")
+    node: str = Field(
+        default="",
+        description="The machine on which this process runs, if its host name does not tell, as in a pod. "
+        "A failed job is tried again on another node.",
+    )
     lease_ms: int = Field(
         default=10_000,
         ge=500,
@@ -153,7 +158,10 @@ class RoleSettings(Settings, DisplayOptions):
         description="Time for which a job is reserved for the worker that has its calibs in memory [ms].",
     )
     backlog_age_s: float = Field(
-        default=43_200.0, gt=0, description="Maximum time in the backlog, after which a job is dropped unprocessed [s]."
+        default=43_200.0,
+        gt=0,
+        description="Maximum time in the backlog, after which a job is dropped unprocessed [s]. `rapid jobs failed` lists "
+        "it, unless a pattern had deferred its CCD; `rapid status FOLDER` lists both kinds.",
     )
     queue_retention_s: float = Field(
         default=216_000.0,
@@ -162,6 +170,10 @@ class RoleSettings(Settings, DisplayOptions):
     )
     drain_s: float = Field(
         default=25.0, ge=0, description="Time that a stopping worker has to finish its current job [s]."
+    )
+    migrate_at_start: bool = Field(
+        default=True,
+        description="Whether a role migrates an older results store. Otherwise it waits for `rapid migrate`.",
     )
     outage_s: float = Field(
         default=60.0, gt=0, description="Time for which a call to an unavailable server is retried [s]."
@@ -197,9 +209,19 @@ class RoleSettings(Settings, DisplayOptions):
         ge=100,
         description="Memory that the process of a gather's `visit_pipeline` may allocate [MB]; unlimited if unset.",
     )
+    judge_cache_mb: float = Field(
+        default=4000.0,
+        ge=0,
+        description="Disk space in the user's cache folder for the measurements and masters of `rapid judge` [MB]; 0 keeps none.",
+    )
     draw_plots: bool = Field(
         default=True,
-        description="Whether gathers make plots, visit tables and movies. Most replays make them only if this is set.",
+        description="Whether plots, visit tables and movies are made. Most replays make them only if this is set.",
+    )
+    draw_all_plots: bool = Field(
+        default=False,
+        description="Whether gathers make the movie, and the PSF plots and maps of every exposure, without being asked. "
+        "They always do for RubinTV, a Butler, or a plugin's destination.",
     )
     draw_mosaics: bool = Field(
         default=True,
@@ -259,7 +281,8 @@ class RoleSettings(Settings, DisplayOptions):
     hosts: str = Field(
         default="",
         description="Host names under which browsers reach the display, comma separated. Requests to other names are "
-        "refused unless they have a token. If empty, any name is accepted.",
+        "refused unless they have a token. If empty, a display on loopback accepts only local names, and any other "
+        "display accepts all.",
     )
     shadow: bool = Field(
         default=False,
@@ -358,9 +381,6 @@ class RoleSettings(Settings, DisplayOptions):
         description="URL of the observatory's exposure log, such as https://host/exposurelog/messages, whose messages "
         "RubinTV's table shows; none if empty.",
     )
-    publish_spool_mb: int = Field(
-        default=200, gt=0, description="Ignored. Undelivered results need no space outside the results store."
-    )
     publish_nights: int = Field(
         default=2,
         ge=0,
@@ -425,7 +445,12 @@ class RoleSettings(Settings, DisplayOptions):
     )
     ingest_secret: SecretStr | None = Field(
         default=None,
-        description="Secret that bucket notifications must carry, as opaqueData or as a bearer token; not checked if unset.",
+        description="Secret that bucket notifications over HTTP must carry, as opaqueData or as a bearer token. "
+        "If unset, the ingest role accepts none, and the head checks each against the bucket.",
+    )
+    ingest_without_secret: bool = Field(
+        default=False,
+        description="Whether the ingest role accepts anybody's notifications over HTTP while it has no secret.",
     )
     ingest_days: int = Field(
         default=0,
@@ -603,6 +628,16 @@ class RoleSettings(Settings, DisplayOptions):
         if role == "worker" and not re.fullmatch(r"[A-Za-z0-9_.-]*", self.name):
             raise ConfigurationError("name", f"{self.name[:80]!r} must consist of letters, digits, dots, - and _")
         return self.name or f"{role}.{socket.gethostname().split('.')[0]}.{_process_suffix(os.getpid())}"
+
+
+def are_all_plots_read(settings: RoleSettings) -> bool:
+    """Return whether the movie and every plot must be in the products store without anybody asking for them."""
+    return bool(
+        settings.draw_all_plots
+        or settings.publish_rubintv
+        or settings.publish_butler
+        or list_entry_points(DESTINATIONS)
+    )
 
 
 def has_destinations(settings: RoleSettings) -> bool:

@@ -5,14 +5,14 @@ display restarts in half the time.
 """
 
 import asyncio
-import os
 from collections.abc import Callable
 from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING
 
 from rapid.base.runtime.tasks import background_tasks, run_unless_set
-from rapid.board.health.reports import LAST_PUBLISHER, delete_reports
+from rapid.config import reveal_secret
+from rapid.coordination.health.reports import LAST_PUBLISHER, delete_reports
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.duties import Duty
 from rapid.definitions.pipeline.store import default_pipeline_registry
@@ -36,8 +36,8 @@ if TYPE_CHECKING:
     from fastapi import APIRouter
 
     from rapid.base.http.access import Access
-    from rapid.head.exposures import EnqueuedRawsStore
-    from rapid.outside.arrival.models import IsProcessedCheck
+    from rapid.head.raw_index import RawIndex
+    from rapid.outside.arrival.models import ProcessedRawsFinder
     from rapid.outside.arrival.source import RawSource
     from rapid.outside.gaia.cache import GaiaCache
     from rapid.stores.retention.cleanup import Cleanup
@@ -49,9 +49,7 @@ GATHER_STOP_TIMEOUT_S = 40.0
 """Time after which a gather that was told to stop exits without finishing its summaries. Another gather makes them."""
 
 
-def _choose_oldest_night(
-    settings: RoleSettings, camera: Camera, enqueued_raws: "EnqueuedRawsStore"
-) -> Callable[[], int] | None:
+def _choose_oldest_night(settings: RoleSettings, camera: Camera, enqueued_raws: "RawIndex") -> Callable[[], int] | None:
     """Return a function that gives the oldest night to watch; None for all nights. This blocks on the database."""
     from rapid.outside.arrival.recent_nights import follow_current_night
 
@@ -64,7 +62,7 @@ def _choose_oldest_night(
 def _open_source(
     settings: RoleSettings,
     camera: Camera,
-    enqueued_raws: "EnqueuedRawsStore",
+    enqueued_raws: "RawIndex",
     get_oldest_night: Callable[[], int] | None,
 ) -> "RawSource":
     """Return the source of raws: directories, buckets, or a Butler repository into which they are ingested."""
@@ -72,14 +70,14 @@ def _open_source(
     from rapid.outside.arrival.shared_headers import EXPOSURE_KEYS
     from rapid.outside.arrival.source import open_source
 
-    is_done: IsProcessedCheck = enqueued_raws.is_processed
+    find_processed: ProcessedRawsFinder = enqueued_raws.find_processed
     if get_oldest_night:
-        is_done = skip_older(is_done, camera, get_oldest_night)
+        find_processed = skip_older(find_processed, camera, get_oldest_night)
     if not settings.raws.startswith("butler:"):
         return open_source(
             settings.raws,
             camera=camera,
-            is_done=is_done,
+            find_processed=find_processed,
             excluded_folders=settings.output_folders,
             get_oldest_night=get_oldest_night,
             read_enqueued_raws=enqueued_raws.list_enqueued_in_night,
@@ -111,7 +109,9 @@ def make_access(settings: RoleSettings) -> "Access":
     """Return the access control for changes over HTTP. Raise `ConfigurationError` if its settings are invalid."""
     from rapid.base.http.access import Access, AccessSettings
 
-    return Access(from_attributes(AccessSettings, settings, hosts=""))  # the host names are those of the display
+    return Access(
+        from_attributes(AccessSettings, settings, host="", hosts="")
+    )  # the host names are those of the display
 
 
 async def run_head(
@@ -128,14 +128,14 @@ async def run_head(
 async def _run_head(
     settings: RoleSettings, stop: asyncio.Event, role: StartingRole, source: "RawSource | None"
 ) -> None:
-    from rapid.board.campaign.listings import open_listing
-    from rapid.board.control.backup import ControlBackup
-    from rapid.board.control.rubintv_commands import RubinTVCommands
-    from rapid.board.control.store import AsyncControlStore
-    from rapid.board.next_visit.announcements import VisitAnnouncements
-    from rapid.board.next_visit.stream import VisitStream
+    from rapid.coordination.campaign.listings import open_listing
+    from rapid.coordination.control.backup import ControlBackup
+    from rapid.coordination.control.rubintv_commands import RubinTVCommands
+    from rapid.coordination.control.store import AsyncControlStore
+    from rapid.coordination.next_visit.announcements import VisitAnnouncements
+    from rapid.coordination.next_visit.stream import VisitStream
     from rapid.head.decide import GatherTimeouts
-    from rapid.head.exposures import EnqueuedRawsStore
+    from rapid.head.raw_index import RawIndex
     from rapid.head.requests.analysis_messages import AnalysisSettings
     from rapid.head.role import Head
     from rapid.head.services.notifications import forward_to_leader
@@ -151,7 +151,7 @@ async def _run_head(
 
     camera = load_and_register_camera(settings.camera)
     job_queue, results = role.job_queue, await open_results_with_retries(settings, stop)
-    enqueued_raws = EnqueuedRawsStore(camera, results)
+    enqueued_raws = RawIndex(camera, results)
     get_oldest_night = await open_with_retries(
         lambda: asyncio.to_thread(_choose_oldest_night, settings, camera, enqueued_raws), stop
     )
@@ -170,7 +170,8 @@ async def _run_head(
     if notified:
         from rapid.outside.arrival.webhook import notify_router
 
-        routers = (notify_router(notified, partial(forward_to_leader, job_queue, buckets)),)
+        secret = reveal_secret(settings.ingest_secret) or None
+        routers = (notify_router(notified, partial(forward_to_leader, job_queue, buckets), secret=secret),)
     if settings.metrics_port:
         from rapid.head.visit_routes import visit_router
 
@@ -198,6 +199,7 @@ async def _run_head(
             answers_ocps=settings.has_duty(Duty.REQUESTS),
             buckets=buckets,
             build_calibs=settings.build_calibs,
+            calibs=Path(settings.calibs),
             gaia=_open_gaia_cache(settings),
             make_cleanup=lambda results: _make_cleanup(settings, camera, results),
             thresholds=check_thresholds(settings),
@@ -245,7 +247,7 @@ async def _run_worker(settings: RoleSettings, stop: asyncio.Event, role: Startin
         worker_id=worker_id,
         pools=tuple(pool.strip() for pool in settings.pools.split(",") if pool.strip()),
         pinned=pinned_detectors(settings.pinned, camera, worker_id),
-        host=os.uname().nodename,
+        host=role.monitor.self_check.host,
     )
     handover = asyncio.create_task(hand_over_pins(spec, job_queue, role.monitor.self_check))
     try:
@@ -257,6 +259,7 @@ async def _run_worker(settings: RoleSettings, stop: asyncio.Event, role: Startin
         results_url=settings.results,
         products_url=settings.products,
         calibs_path=Path(settings.calibs),
+        redis_url=job_queue.connection.url,
         scratch_folder=settings.data.absolute(),
         raws=settings.raws,
         thresholds=check_thresholds(settings),
@@ -267,7 +270,7 @@ async def _run_worker(settings: RoleSettings, stop: asyncio.Event, role: Startin
             select_pipelines_to_preload(default_pipeline_registry(), camera=camera.name, pools=spec.pools)
         ),
     )
-    await open_with_retries(job_queue.load_lua_functions, stop)
+    await open_with_retries(job_queue.wait_until_usable, stop)
     probes = [make_results_probe(results), *make_file_probes(settings, writes=True)]
     worker = Worker(
         spec,
@@ -315,6 +318,7 @@ async def _run_gather(settings: RoleSettings, stop: asyncio.Event, role: Startin
     from rapid.stores.products.store import open_products
     from rapid.stores.trends.follow import TrendFollower
     from rapid.system.definitions import follow_definitions
+    from rapid.system.role_settings import are_all_plots_read
 
     job_queue, results = role.job_queue, await open_results_with_retries(settings, stop)
     products = await open_with_retries(lambda: asyncio.to_thread(open_products, settings.products), stop)
@@ -330,12 +334,13 @@ async def _run_gather(settings: RoleSettings, stop: asyncio.Event, role: Startin
     monitor.start()
     steps = list_summary_steps(monitor=monitor, thresholds=check_thresholds(settings), visits=visits)
     probes = make_results_probe(results), make_location_probe(Store.PRODUCTS, settings.products, writes=True)
-    await open_with_retries(job_queue.load_lua_functions, stop)
+    await open_with_retries(job_queue.wait_until_usable, stop)
     plot_queue = PlotQueue(
         job_queue,
         results_url=settings.results,
         products_url=settings.products,
         movie_period_s=settings.movie_period_s,
+        has_readers=are_all_plots_read(settings),
         task_s=settings.plot_timeout_s,
         probes=probes,
     )

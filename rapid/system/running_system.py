@@ -119,7 +119,7 @@ def recall_requirements(data: Path) -> Path | None:
 def recall_camera(data: Path, *, redis_url: str | None) -> str | None:
     """Return the camera for which `rapid up` was last started on a data folder; None if that is unknown.
 
-    In the folder of an earlier release, it is the camera whose definition was saved last, as each start saves one. In a
+    In a folder without that record, it is the camera whose definition was saved last, as each start saves one. In a
     folder that an import has created, it is the imported camera, if there is only one and its definition is at hand.
 
     Parameters

@@ -7,10 +7,10 @@ import contextlib
 import os
 import socket
 import threading
-from datetime import UTC, datetime
 
 import structlog
 
+from rapid.base.runtime.clock import utc_now
 from rapid.base.text.plurals import pluralize
 from rapid.errors import RapidError, StoreError
 from rapid.job_queue.client import JobQueue
@@ -111,12 +111,12 @@ class WorkerScaler:
             host=self._host,
             n_workers=self._supervisor.n_workers,
             max_workers=self._max_workers,
-            seen_at=datetime.now(UTC),
+            seen_at=utc_now(),
         )
         store.put_supervisor(self._camera, record)
 
     def _carry_out_orders(self, store: ClusterOrderStore, job_queue: JobQueue) -> None:
-        store.expire(self._camera, now=datetime.now(UTC))
+        store.expire(self._camera, now=utc_now())
         for order in store.waiting(self._camera, frozenset({OrderKind.SCALE}), target=self.name):
             n_before, target = self._supervisor.n_workers, order.value or 0
             if 1 <= target <= self._max_workers:
@@ -126,7 +126,7 @@ class WorkerScaler:
                 state = OrderState.FAILED
                 outcome = f"this machine can run 1 to {pluralize(self._max_workers, 'worker')}"
             log.info("workers scaled", before=n_before, target=target, by=order.author, outcome=outcome)
-            store.end(order.id, state, outcome, now=datetime.now(UTC))
+            store.end(order.id, state, outcome, now=utc_now())
             self._write_heartbeat(store)
             job_queue.publish(
                 EventKind.CLUSTER_CHANGED, data={"order": order.id, "kind": "scale", "state": state.value}

@@ -13,8 +13,8 @@ PAYLOAD_MODULES = ("rapid.worker.child", "payloads.isr.payload", "payloads.quali
 ROLE_MODULES = (
     "rapid.base.http.http_client",
     "rapid.base.runtime.served_metrics",
-    "rapid.board.control.store",
-    "rapid.board.requests.models",
+    "rapid.coordination.control.store",
+    "rapid.coordination.requests.models",
     "rapid.gather.summary_maker",
     "rapid.system.run",
 )

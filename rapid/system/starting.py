@@ -14,10 +14,11 @@ from rapid.base.runtime.progress import Stage
 from rapid.base.runtime.stack_dumps import dump_stacks_on_signal
 from rapid.base.runtime.store_probe import StoreProbe, exit_if_store_is_unresponsive
 from rapid.base.runtime.tasks import background_tasks
-from rapid.errors import StoreError
+from rapid.errors import Store, StoreError
 from rapid.job_queue.address_watch import watch_address
 from rapid.job_queue.client import AsyncJobQueue
 from rapid.system.camera import load_and_register_camera
+from rapid.system.private_data import create_data_folder
 from rapid.system.role_monitor import RoleMonitor
 from rapid.system.settings import RoleSettings
 from rapid.system.supervisor_pipe import stop_with_supervisor
@@ -130,9 +131,13 @@ class StartingRole:
 @contextlib.asynccontextmanager
 async def open_role(settings: RoleSettings, stop: asyncio.Event, name: str) -> AsyncIterator[StartingRole]:
     """Open a role's job queue, and report its health during a ``with`` block. Serve its endpoints if a port is set."""
+    if not (settings.results_url and settings.products_url):
+        await asyncio.to_thread(create_data_folder, settings.data)
     async with contextlib.AsyncExitStack() as stack:
         job_queue = await stack.enter_async_context(open_async_job_queue(settings, stop, is_head=name == "head"))
-        role = StartingRole(job_queue, RoleMonitor(job_queue, role=name, process=settings.process_name(name)))
+        role = StartingRole(
+            job_queue, RoleMonitor(job_queue, role=name, process=settings.process_name(name), host=settings.node)
+        )
         tasks = [role.monitor.run()]
 
         if settings.metrics_port:
@@ -150,7 +155,13 @@ async def open_role(settings: RoleSettings, stop: asyncio.Event, name: str) -> A
 
 
 async def open_results_with_retries(settings: RoleSettings, stop: asyncio.Event) -> "ResultsStore":
-    """Return the results store, as soon as it is available."""
+    """Return the results store, as soon as it is available, and migrated if that is left to another process."""
+    from rapid.stores.results.engine import needs_migration
     from rapid.stores.results.store import open_results
 
-    return await open_with_retries(lambda: asyncio.to_thread(open_results, settings.results), stop)
+    def open_store() -> "ResultsStore":
+        if not settings.migrate_at_start and needs_migration(settings.results):
+            raise StoreError("the results store has an older schema: waiting for `rapid migrate`", store=Store.RESULTS)
+        return open_results(settings.results)
+
+    return await open_with_retries(lambda: asyncio.to_thread(open_store), stop)

@@ -24,12 +24,13 @@ from rapid.base.runtime.backoff import backoff_delay
 from rapid.base.runtime.descendants import kill_descendants, kill_group
 from rapid.base.runtime.line_process import has_secrets
 from rapid.base.runtime.process_start import is_starting
-from rapid.base.runtime.standby import Command, Standby, can_fork, fork_standbys, release_standbys, take_standby
+from rapid.base.runtime.standby import ModuleCommand, Standby, can_fork, fork_standbys, release_standbys, take_standby
 from rapid.config import reveal_secret
 from rapid.definitions.pipeline.store import default_pipeline_registry
 from rapid.errors import StoreError
 from rapid.job_queue.valkey import EmbeddedValkey
 from rapid.system.pools import find_dedicated_pools, list_general_pools
+from rapid.system.private_data import PASSWORD_FILE, get_local_secret
 from rapid.system.role_settings import has_destinations, needs_ingest
 from rapid.system.running_system import remember_requirements
 from rapid.system.settings import RoleSettings
@@ -112,7 +113,8 @@ class Supervisor:
         Number of dedicated workers, by pool. The general workers do not serve such a pool, unless the number is 0. The
         default is one for each additional pool in this camera's pipelines (`rapid.system.pools`).
     embedded
-        Start a Valkey server in the data folder. If false, the setting ``redis_url`` is used.
+        Start a Valkey server in the data folder, with the password of the settings or a generated one. If
+        false, the setting ``redis_url`` is used.
     publisher_module
         A module to run in place of `rapid publish`, whether the settings name a destination or not.
     backoff_s, max_backoff_s
@@ -149,8 +151,10 @@ class Supervisor:
         self.settings = settings
         self.data = settings.data.absolute()
         self.on_restart: Callable[[str, int], None] = lambda _name, _status: None
-        password = reveal_secret(settings.valkey_password)
-        self._valkey = EmbeddedValkey(self.data / VALKEY, password=password) if embedded else None
+        self._valkey: EmbeddedValkey | None = None
+        if embedded:
+            password = reveal_secret(settings.valkey_password) or get_local_secret(self.data / PASSWORD_FILE)
+            self._valkey = EmbeddedValkey(self.data / VALKEY, password=password)
         self._backoff_s = backoff_s
         self._max_backoff_s = max_backoff_s
         names = [*_make_process_names("head", n_heads), *_make_process_names("gather", n_gathers)]
@@ -363,7 +367,9 @@ class Supervisor:
             # In a session of its own, so that Ctrl-C goes only to the supervisor, which stops the roles in order.
             if (standby := take_standby()) is not None:
                 n_children = int(role.arguments[0] in ROLES_WITH_A_CHILD and not has_secrets(os.environ))
-                command = Command(role.module, role.arguments, environment, has_own_session=True, n_standbys=n_children)
+                command = ModuleCommand(
+                    role.module, role.arguments, environment, has_own_session=True, n_standbys=n_children
+                )
                 read_end, write_end = os.pipe()
                 standby.stdout = os.fdopen(read_end)
                 with os.fdopen(write_end, "w"):

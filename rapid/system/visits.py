@@ -1,7 +1,7 @@
 """Announce, cancel and list visits on behalf of `rapid visit`."""
 
-from rapid.board.next_visit.announcements import VisitAnnouncements
-from rapid.board.next_visit.models import NextVisit, NextVisitCanceled, VisitState
+from rapid.coordination.next_visit.announcements import VisitAnnouncements
+from rapid.coordination.next_visit.models import NextVisit, NextVisitCanceled, VisitState
 from rapid.system.settings import RoleSettings
 from rapid.system.starting import open_async_job_queue
 

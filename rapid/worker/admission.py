@@ -9,7 +9,7 @@ from functools import cached_property
 
 import structlog
 
-from payloads.combine.comparison import SERIES_SCATTER_METRIC, Comparison, MasterComparer
+from payloads.combine.comparison import SERIES_SCATTER_METRIC, MasterComparer, MasterComparison
 from payloads.measured import get_number
 from payloads.plugin import CalibPlane, Frame
 from rapid.definitions.calib_admission import COMPARED_KINDS, Admission, Standing
@@ -100,7 +100,7 @@ class MasterAdmission:
     def _comparer(self) -> MasterComparer | None:
         return MasterComparer.of(self._frame, self._kind, self._master) if self._kind in COMPARED_KINDS else None
 
-    def _compare(self, rival: CalibRecord) -> Comparison | None:
+    def _compare(self, rival: CalibRecord) -> MasterComparison | None:
         """Return None for a calib that cannot be applied, because it must not prevent its own replacement."""
         try:
             return None if self._comparer is None else self._comparer.compare(self._store.load(rival))
@@ -115,7 +115,7 @@ class MasterAdmission:
             return True
         return conditions.key(self._kind) == rival.conditions.key(self._kind)
 
-    def _decide_on_change(self, rival: CalibRecord, comparison: Comparison) -> Admission:
+    def _decide_on_change(self, rival: CalibRecord, comparison: MasterComparison) -> Admission:
         for witness in self._rivals.witnesses:
             agreement = self._compare(witness)
             if agreement is None or agreement.change:
@@ -148,9 +148,11 @@ class MasterAdmission:
         return None
 
 
-def _make_admission(standing: Standing, rival: CalibRecord, comparison: Comparison, reason: str = "") -> Admission:
+def _make_admission(
+    standing: Standing, rival: CalibRecord, comparison: MasterComparison, reason: str = ""
+) -> Admission:
     return Admission(standing=standing, rival_id=rival.calib_id, comparison=comparison.sentence, reason=reason)
 
 
-def _make_spare(rival: CalibRecord, comparison: Comparison) -> Admission:
+def _make_spare(rival: CalibRecord, comparison: MasterComparison) -> Admission:
     return _make_admission(Standing.SPARE, rival, comparison, f"{rival.calib_id} has less noise.")

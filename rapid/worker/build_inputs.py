@@ -15,16 +15,16 @@ from rapid.stores.results.store import ResultsStore
 
 
 @dataclass(frozen=True)
-class BuildInputs:
+class UsableInputs:
     """The results of a build's usable exposures, and the reasons for leaving out the others, by exposure id."""
 
     results: dict[int, DetectorResult]
     skipped: dict[int, str]
 
-    def without(self, gone: Collection[int]) -> "BuildInputs":
+    def without(self, gone: Collection[int]) -> "UsableInputs":
         """Return the inputs less those whose raws are gone."""
         results = drop_keys(self.results, gone)
-        return BuildInputs(results, self.skipped | dict.fromkeys(gone, "its raw is gone"))
+        return UsableInputs(results, self.skipped | dict.fromkeys(gone, "its raw is gone"))
 
 
 class BuildInputFinder:
@@ -35,7 +35,7 @@ class BuildInputFinder:
         self._bad_exposures = BadExposureStore(results.engine)
         self._exclusions = ExclusionStore(results.engine)
 
-    def find(self, job: Job, camera: Camera) -> BuildInputs:
+    def find(self, job: Job, camera: Camera) -> UsableInputs:
         """Return the inputs of a job, oldest first. Raises `PayloadError` if one has never been processed."""
         skipped = self._bad_exposures.excluded_inputs(job.camera, job.inputs, job.detector)
         usable = {}
@@ -56,7 +56,7 @@ class BuildInputFinder:
             else:
                 usable[exposure_id] = results[0]
 
-        return BuildInputs(usable, skipped)
+        return UsableInputs(usable, skipped)
 
     def find_excluded_amps(self, camera: Camera, info: ExposureInfo) -> Mapping[str, str]:
         """Return the amps that are excluded in one input, with the reason."""

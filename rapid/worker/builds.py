@@ -17,7 +17,7 @@ from rapid.job_queue.models import PROMPT, Job
 from rapid.outside.arrival.raw_locator import RawLocator
 from rapid.stores.results.models import DetectorResult
 from rapid.stores.results.store import ResultsStore
-from rapid.worker.build_inputs import BuildInputFinder, BuildInputs
+from rapid.worker.build_inputs import BuildInputFinder, UsableInputs
 from rapid.worker.messages import ChildReply
 from rapid.worker.new_calibs import CalibRegistrar
 from rapid.worker.product_writer import ProductWriter
@@ -73,7 +73,7 @@ class BuildJobs:
         return False
 
     def _combine(
-        self, job: Job, pipeline: Pipeline, camera: Camera, inputs: BuildInputs, locator: RawLocator
+        self, job: Job, pipeline: Pipeline, camera: Camera, inputs: UsableInputs, locator: RawLocator
     ) -> ChildReply:
         get_excluded_amps = partial(BuildInputFinder(self.results).find_excluded_amps, camera)
         loaders: dict[int, Callable[[], RawInput]] = {
@@ -182,7 +182,7 @@ def _describe_skipped(reasons: Mapping[int, str]) -> str:
     return join_reasons(reasons)[:MAX_REASONS_LENGTH]
 
 
-def _describe_inputs(run: PipelineRun, inputs: BuildInputs) -> DetectorResult:
+def _describe_inputs(run: PipelineRun, inputs: UsableInputs) -> DetectorResult:
     """Return the result of a build with the checksums of all inputs, and with what it has left out."""
     result = run.result
 

@@ -6,6 +6,7 @@ and child exchange JSON lines: commands on the child's standard input, and repli
 may print freely. The products store writes each output file completely or not at all, so a kill leaves no partial files.
 """
 
+from rapid.base.runtime.clock import CLOCK
 from rapid.base.runtime.offline import keep_astropy_offline
 from rapid.base.runtime.process_start import begin_startup, end_startup
 from rapid.base.runtime.progress import describe_failure
@@ -34,6 +35,7 @@ from rapid.base.runtime.line_process import open_reply_pipe
 from rapid.base.runtime.scratch import prefer_scratch_folder
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.camera.store import load_camera
+from rapid.definitions.exposure.byte_ranges import compute_crc32
 from rapid.definitions.pipeline.models import Pipeline
 from rapid.definitions.pipeline.store import load_pipeline
 from rapid.definitions.pipeline_kinds import JobKind
@@ -71,8 +73,9 @@ class ChildWorker:
 
         self.products: ProductsStore = open_products(settings.products_url)
         self.results: ResultsStore = open_results(settings.results_url)
-        self.calibs = CalibStore(settings.calibs_path, self.results)
+        self.calibs = CalibStore(settings.calibs_path, self.results, confirm_file=partial(_confirm_file, settings))
         self._calib_cache = CalibCache(self.calibs, self.results)
+        self._reports_crc32 = settings.reports_crc32
         self._raws = RawReader(self.results, settings.raws)
         ledger = None if settings.is_temporary else FileLedger(self.results.engine, self.products)
         self._writer = ProductWriter(self.products, ledger)
@@ -97,6 +100,7 @@ class ChildWorker:
 
     def run_job(self, job: Job) -> ChildReply:
         """Run one job and write its products."""
+        CLOCK.offset_s = job.clock_offset_s
         self._calib_cache.refresh()
         camera = load_camera(job.camera)
         pipeline = _load_configured_pipeline(job)
@@ -116,7 +120,7 @@ class ChildWorker:
             self.verifier.verify_exposure(run, pipeline)
         else:
             release_spare_file()  # The calibrations have ended.
-        return ChildReply(result=run.result)
+        return ChildReply(result=run.result, raw_crc32=compute_crc32(raw.data) if self._reports_crc32 else None)
 
     def _warm_up(self, settings: ChildSettings) -> ChildReply:
         """Load the camera and the payloads, and describe them. After a mistake in a definition, its jobs fail."""
@@ -137,6 +141,16 @@ class ChildWorker:
                 camera = load_camera(settings.camera)
                 reply.definitions |= {} if settings.is_temporary else describe_definitions(camera, pipelines)
         return reply
+
+
+def _confirm_file(settings: ChildSettings, path: str, sha256: str) -> None:
+    """Have the leading head read a new calib's file, if this worker is part of a running system."""
+    if settings.redis_url and settings.camera:
+        from rapid.coordination.calib_files import confirm_file
+        from rapid.job_queue.client import JobQueue
+
+        with JobQueue(settings.redis_url, settings.camera) as job_queue:
+            job_queue.execute(confirm_file, path, sha256)
 
 
 def _export_to_payloads(settings: ChildSettings) -> None:

@@ -10,7 +10,7 @@ from pydantic import BaseModel
 import rapid
 from rapid.base.runtime.plugins import PAYLOADS, list_entry_points
 from rapid.base.text.checksums import sha256_hex
-from rapid.board.health.oddities import VERSION
+from rapid.coordination.health.oddities import VERSION
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.pipeline.models import Pipeline
 from rapid.errors import RapidError

@@ -8,12 +8,13 @@ from collections.abc import Sequence
 import structlog
 
 from rapid.base.runtime.store_probe import StoreProbe, find_unavailable
-from rapid.board.health.oddities import RETRY_AFTER_S
-from rapid.board.health.self_check import SelfCheck
+from rapid.coordination.health.oddities import RETRY_AFTER_S, list_failures
+from rapid.coordination.health.self_check import SelfCheck
 from rapid.definitions.pipeline_kinds import JobKind
 from rapid.errors import RapidError, Retry
 from rapid.job_queue.client import AsyncJobQueue
 from rapid.job_queue.models import Job, WorkerSpec
+from rapid.job_queue.outcomes import is_resting
 from rapid.worker.children import PayloadChildren
 from rapid.worker.process import ChildDiedError
 
@@ -52,12 +53,17 @@ class WorkerFitness:
             await asyncio.sleep(RECORD_INTERVAL_S)
             self.record_child()
 
-    async def reload_if_unfit(self) -> None:
-        """While the worker steps back, replace its child from time to time. A new one sees repaired files and packages."""
-        if self._self_check.fault and time.monotonic() - self._restarted_s > RETRY_AFTER_S:
+    async def reload_if_resting(self) -> None:
+        """While the worker rests, replace its child from time to time. A new one sees repaired files and packages."""
+        if time.monotonic() - self._restarted_s > RETRY_AFTER_S and await self._is_resting():
             await self._children.restart()
             self._restarted_s = time.monotonic()
             self.record_child()
+
+    async def _is_resting(self) -> bool:
+        with contextlib.suppress(RapidError):
+            return await self._job_queue.execute(is_resting, self._id)
+        return False
 
     async def make_trial(self, job: Job) -> None:
         """Repeat a job that another worker has finished, and report the outcome."""
@@ -88,8 +94,6 @@ async def hand_over_pins(spec: WorkerSpec, job_queue: AsyncJobQueue, self_check:
     """Rest until cancelled, while a pinned worker cannot start. Otherwise no other pinned worker would take its jobs."""
     while spec.pinned:
         await asyncio.sleep(HANDOVER_INTERVAL_S)
-        if not self_check.fault:
-            continue
-        with contextlib.suppress(RapidError):
-            if job := await job_queue.claim(spec.model_copy(update={"fault": self_check.fault}), timeout_s=0):
-                await job_queue.release(job)  # It is the last worker of its pool.
+        if any(list_failures([self_check.make_report()])):
+            with contextlib.suppress(RapidError):
+                await job_queue.claim_many(spec, 0, timeout_s=0)

@@ -26,6 +26,7 @@ class ChildSettings(NoExtraFieldsModel):
     results_url: str
     products_url: str
     calibs_path: Path
+    redis_url: str = Field(default="", description="Where to ask the head to read a new calib; empty without a head.")
     scratch_folder: Path | None = Field(
         default=None, description="Folder for large scratch files, unless TMPDIR is set."
     )
@@ -45,6 +46,7 @@ class ChildSettings(NoExtraFieldsModel):
     is_temporary: bool = Field(
         default=False, description="Whether the stores are deleted after the run, so that nothing needs a checksum."
     )
+    reports_crc32: bool = Field(default=False, description="Whether a reply has the CRC-32 of its job's raw.")
     logs_only_errors: bool = Field(default=False, description="Whether to log nothing below the severity of errors.")
 
 
@@ -75,6 +77,7 @@ class ChildReply(NoExtraFieldsModel):
     )
     more: bool = Field(default=False, description="For a preload: whether another step follows.")
     result: DetectorResult | None = None
+    raw_crc32: int | None = None
     joins: str | None = Field(
         default=None,
         description="For an afterburner (a later, additional pipeline): the pipeline whose result it extends.",

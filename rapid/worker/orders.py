@@ -12,7 +12,7 @@ from collections import deque
 from rapid.base.runtime.outage import Outage
 from rapid.errors import RapidError
 from rapid.job_queue.client import AsyncJobQueue
-from rapid.job_queue.models import Job, Order
+from rapid.job_queue.models import Job, WorkerCommand
 
 ORDER_TIMEOUT_S = 60.0
 """Timeout of one wait for an order [s]."""
@@ -45,7 +45,7 @@ class OrderListener:
                 order = await self._job_queue.wait_for_order(self._worker_id, timeout_s=ORDER_TIMEOUT_S)
                 if order is None:
                     continue
-                if order.order is Order.RESTART:
+                if order.order is WorkerCommand.RESTART:
                     self.restart.set()
                 else:
                     self._record_preemption(order.job_id, order.token)

@@ -10,13 +10,13 @@ import time
 from collections import deque
 from collections.abc import Callable, Collection
 from dataclasses import dataclass
-from datetime import UTC, datetime
 
 import structlog
 
+from rapid.base.runtime.clock import utc_now
 from rapid.base.runtime.outage import Outage
-from rapid.board.next_visit import store
-from rapid.board.next_visit.models import NextVisit
+from rapid.coordination.next_visit import store
+from rapid.coordination.next_visit.models import NextVisit
 from rapid.definitions.camera.models import Camera
 from rapid.errors import RapidError
 from rapid.job_queue.client import AsyncJobQueue
@@ -171,7 +171,7 @@ class Preloader:
         assigned = [
             detector_id for detector_id in await self._choose_detectors(visit) if detector_id not in prepared_detectors
         ]
-        expires_at_s = time.monotonic() + visit.remaining_validity_s(now_s=datetime.now(UTC).timestamp())
+        expires_at_s = time.monotonic() + visit.remaining_validity_s(now_s=utc_now().timestamp())
         self._prepared_visits[visit.group_id] = _PreparedVisit(
             visit, expires_at_s, prepared_detectors | frozenset(assigned)
         )

@@ -2,12 +2,12 @@
 
 import inspect
 from collections.abc import Callable
-from datetime import UTC, datetime
 from typing import Any
 
 import structlog
 
 from payloads.plugin import Payload
+from rapid.base.runtime.clock import utc_now
 from rapid.base.runtime.lru_cache import LruCache
 from rapid.definitions.calib_kinds import calib_kind
 from rapid.definitions.camera.store import load_camera
@@ -34,8 +34,8 @@ class PreloadedVisits:
     ----------
     payloads
         Returns the payloads (steps of science code) that have been created. A payload may have a method
-        ``preload(sky, bands)`` that loads its own data for a pointing. It may also have ``release(sky, bands)``
-        (formerly ``let_go``), which is called when the last visit of that sky field has expired or was canceled. If
+        ``preload(sky, bands)`` that loads its own data for a pointing. It may also have ``release(sky, bands)``,
+        which is called when the last visit of that sky field has expired or was canceled. If
         ``preload`` has an argument ``angle_deg``, it also gets ``camera`` and ``detector``.
     """
 
@@ -87,9 +87,6 @@ class PreloadedVisits:
         """Call a method of those payloads that have it."""
         for payload in self._get_payloads():
             method: Any = getattr(payload, method_name, None)
-            # A payload with the former method may use the name `release` for something else.
-            if method_name == "release":
-                method = getattr(payload, "let_go", method)
             if method is None:
                 continue
             try:
@@ -101,7 +98,7 @@ class PreloadedVisits:
 
     def _find_calibs(self, preload: Preload) -> list[CalibRecord]:
         """Return the calibrations that the detector would get, for each kind and each announced filter."""
-        at = preload.begin or datetime.now(UTC).replace(tzinfo=None)
+        at = preload.begin or utc_now().replace(tzinfo=None)
         in_force, _ = self._results.calibs_in_force(preload.camera, preload.detector, at)
         records = []
         for (kind, filter_name), record in sorted(in_force.items()):

@@ -6,6 +6,7 @@ Each command and each reply is one line of JSON; see `rapid.worker.child`.
 import asyncio
 import json
 
+from rapid.base.runtime.clock import CLOCK
 from rapid.base.runtime.line_process import ChildProcessFailedError, LineProcess
 from rapid.errors import PayloadRetryError
 from rapid.job_queue.models import Job
@@ -69,7 +70,7 @@ class PayloadChild:
             Raised if the child ends without a reply.
         """
         self._process.timeout_s = timeout_s
-        return await self._request(job.model_dump_json())
+        return await self._request(job.model_copy(update={"clock_offset_s": CLOCK.offset_s}).model_dump_json())
 
     async def preload(self, preload: Preload) -> bool:
         """Let the child do one step of a preload; return whether another follows. False if the child has ended.

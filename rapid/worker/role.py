@@ -12,18 +12,18 @@ import time
 from collections import deque
 from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import dataclass
-from datetime import UTC, datetime
 from typing import Any, TypeVar
 
 import structlog
 
 from rapid.base.runtime.backoff import backoff_delays
+from rapid.base.runtime.clock import utc_now
 from rapid.base.runtime.outage import Outage
 from rapid.base.runtime.progress import Stage
 from rapid.base.runtime.served_metrics import get_served_metrics
 from rapid.base.runtime.store_probe import StoreProbe, find_unavailable
 from rapid.base.runtime.tasks import background_tasks, cancel, run_unless_set, run_until_first_ends
-from rapid.board.health.self_check import SelfCheck
+from rapid.coordination.health.self_check import SelfCheck
 from rapid.definitions.camera.models import Camera
 from rapid.errors import LeaseLostError, RapidError, Retry, StoreError
 from rapid.job_queue.client import AsyncJobQueue
@@ -98,7 +98,7 @@ class Worker:
     probes
         Checks of the stores that jobs use. If a job times out while one is unavailable, it is retried without using an attempt.
     self_check
-        Says when other workers can do the work that this one cannot. It then takes none.
+        Reports its stores and definitions, by which the leading head judges it.
     """
 
     def __init__(
@@ -114,7 +114,7 @@ class Worker:
         probes: Sequence[StoreProbe] = (),
         self_check: SelfCheck | None = None,
     ) -> None:
-        self.spec = spec
+        self.spec = spec.model_copy(update={"is_judged": True})
         self._job_queue = job_queue
         self._results = results
         self._children = PayloadChildren(child_settings)
@@ -151,8 +151,9 @@ class Worker:
             while not stop.is_set():
                 if self._orders.restart.is_set():
                     await self._restart()
-                await self._fitness.reload_if_unfit()
                 jobs = await self._claim(stop, outage)
+                if not jobs and not self._must_stop(stop):
+                    await self._fitness.reload_if_resting()
                 self._job_timer.begin()
                 while jobs:
                     jobs = await self._run_jobs(jobs, stop)
@@ -181,12 +182,10 @@ class Worker:
 
     async def _claim(self, stop: asyncio.Event, outage: Outage) -> tuple[Job, ...]:
         self._is_idle.set()
-        self._self_check.changed.clear()
-        spec = self.spec.model_copy(update={"fault": self._self_check.fault})
         try:
             async with outage:
-                claim = self._job_queue.claim_many(spec, self._claim_sizer.limit, timeout_s=CLAIM_TIMEOUT_S)
-                return await run_unless_set(stop, self._orders.restart, self._self_check.changed, work=claim) or ()
+                claim = self._job_queue.claim_many(self.spec, self._claim_sizer.limit, timeout_s=CLAIM_TIMEOUT_S)
+                return await run_unless_set(stop, self._orders.restart, work=claim) or ()
             return ()
         finally:
             self._is_idle.clear()
@@ -234,8 +233,7 @@ class Worker:
                 if self._must_stop(stop) or elapsed_s > CLAIM_WINDOW_S:
                     await self._release_jobs(waiting, "its worker was slower than expected")
 
-        takes_more = not self._must_stop(stop) and not self._self_check.fault
-        return await self._complete_and_claim(done, limit=self._claim_sizer.limit if takes_more else 0)
+        return await self._complete_and_claim(done, limit=0 if self._must_stop(stop) else self._claim_sizer.limit)
 
     async def _run_and_store(self, job: Job, other_jobs: tuple[Job, ...], stop: asyncio.Event) -> _Outcome:
         outcome = await self._run_in_child(job, other_jobs, stop)
@@ -357,7 +355,7 @@ class Worker:
                 pipeline=job.batch.pipeline,
                 attempts=job.attempt,
                 error={**error, "raw_uri": job.raw_uri},
-                failed_at=datetime.now(UTC),
+                failed_at=utc_now(),
             )
 
     async def _run_in_child(self, job: Job, other_jobs: tuple[Job, ...], stop: asyncio.Event) -> _Outcome:

@@ -11,18 +11,21 @@ import time
 from collections.abc import Callable, Mapping, Sequence
 from concurrent.futures import Future, ThreadPoolExecutor
 from dataclasses import dataclass, field
-from datetime import UTC, datetime
 from functools import cached_property
 
 import rapid
 from payloads.close_ups.measure import add_close_ups
 from payloads.plugin import Calibs, Frame, NoCalibs, Payload, SkySearch
-from rapid.base.text.checksums import sha256_hex
+from payloads.raw.planes import keep_measured_plane
+from rapid.base.runtime.clock import utc_now
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.camera.readout_modes import camera_in_mode
 from rapid.definitions.camera.store import load_camera
+from rapid.definitions.exposure.byte_ranges import Content, compute_checksum
+from rapid.definitions.exposure.compressed_files import open_content
 from rapid.definitions.exposure.detector_files import extract_file_name
-from rapid.definitions.exposure.formats import choose_format
+from rapid.definitions.exposure.fits_header import scan
+from rapid.definitions.exposure.formats import FitsFormat, choose_format
 from rapid.definitions.exposure.models import ExposureInfo, ImageType
 from rapid.definitions.exposure.naming import parse_raw_name
 from rapid.definitions.metric_values import convert_metrics
@@ -55,7 +58,7 @@ class RawInput:
     """
 
     uri: str
-    data: bytes
+    data: Content
     exposure_id: int | None = None
     detector: int | None = None
     revision: int = 0
@@ -64,7 +67,7 @@ class RawInput:
     @cached_property
     def sha256(self) -> str:
         """The checksum of the bytes."""
-        return sha256_hex(self.data)
+        return compute_checksum(self.data)
 
 
 @dataclass(frozen=True)
@@ -114,7 +117,10 @@ def make_frame(
     RawError
         Raised, as the subclass that names the problem, for a raw that cannot be used.
     """
-    raw_file = choose_format(raw.uri, camera).read(raw.data, uri=raw.uri, camera=camera)
+    raw_format = choose_format(raw.uri, camera)
+    is_fits = isinstance(raw_format, FitsFormat)
+    content = open_content(raw.data) if is_fits else bytes(raw.data[:])
+    raw_file = raw_format.read(content, uri=raw.uri, camera=camera)
     info = raw_file.info
     _check_identity(raw, info)
     if raw.image_type not in {None, info.image_type} and not info.is_guider:
@@ -123,8 +129,12 @@ def make_frame(
     detector = camera.detector(info.detector, physical_type=raw_file.ccd_type if camera.variants else None)
     if detector is None:
         raise NotFoundError("detector", info.detector, camera.name)
+    if is_fits and not (isinstance(content, bytes) and all(image.n_planes == 1 for image in raw_file.images)):
+        data = keep_measured_plane(scan(content))
+    else:
+        data = raw_file.data if isinstance(raw_file.data, bytes) else bytes(content[:])
     frame = Frame(
-        raw=raw_file.data if isinstance(raw_file.data, bytes) else raw.data,
+        raw=data,
         info=info,
         header=dict(raw_file.header),
         camera=camera,
@@ -305,7 +315,7 @@ class PipelineRunner:
                 "written_bytes": end.written_bytes - start.written_bytes,
             },
             provenance=self._describe_provenance(prepared, checksum),
-            finished_at=datetime.now(UTC),
+            finished_at=utc_now(),
         )
         return PipelineRun(result=result, frame=frame, info=info)
 

@@ -7,15 +7,15 @@ from dataclasses import dataclass
 
 from rapid.base.runtime.iterables import group_by
 from rapid.definitions.metrics import split_metric_name
-from replay.checking.findings import Finding, FindingKind, Stage
+from replay.checking.findings import CheckFinding, CheckFindingKind, CheckStage
 
-WORKER_STAGES = (Stage.ISR, Stage.MEASUREMENT, Stage.CALIBS)
+WORKER_STAGES = (CheckStage.ISR, CheckStage.MEASUREMENT, CheckStage.CALIBS)
 """The stages that form a circle, because ISR applies the calibs of earlier exposures."""
 
 ISR_STEPS = ("overscan", "gain", "read_noise", "variance_floor")
 """The starts of the metrics that ISR knows before it makes the image, in their order. Each can change the later ones."""
 
-COPYING_STAGES = frozenset({Stage.SUMMARY, Stage.REQUESTS, Stage.PUBLISHING})
+COPYING_STAGES = frozenset({CheckStage.SUMMARY, CheckStage.REQUESTS, CheckStage.PUBLISHING})
 """The stages that pass on the values of earlier ones."""
 
 
@@ -23,12 +23,12 @@ COPYING_STAGES = frozenset({Stage.SUMMARY, Stage.REQUESTS, Stage.PUBLISHING})
 class Difference:
     """The findings of one stage and kind about one quantity, at whichever destinations."""
 
-    findings: list[Finding]
+    findings: list[CheckFinding]
     is_copy: bool = False
     """Whether it only passes on what differs at an earlier stage."""
 
     @property
-    def example(self) -> Finding:
+    def example(self) -> CheckFinding:
         """Its largest finding in the first exposure that has one."""
         return min(self.findings, key=lambda finding: (_read_exposure(finding), -finding.excess))
 
@@ -38,7 +38,7 @@ class Difference:
         return tuple(sorted({finding.source for finding in self.findings} - {""}))
 
 
-def trace_differences(findings: Iterable[Finding]) -> list[list[Difference]]:
+def trace_differences(findings: Iterable[CheckFinding]) -> list[list[Difference]]:
     """Return a list for each kind of difference, from the earliest stage on. Each begins with its most telling one."""
     by_stage = group_by(findings, lambda finding: finding.stage)
 
@@ -55,24 +55,24 @@ def trace_differences(findings: Iterable[Finding]) -> list[list[Difference]]:
     return list(kinds.values())
 
 
-def _read_exposure(finding: Finding) -> float:
+def _read_exposure(finding: CheckFinding) -> float:
     first_word = finding.where.partition(" ")[0]
     return int(first_word) if first_word.isdecimal() else math.inf
 
 
-def _rank_stage(stage: Stage, findings: list[Finding]) -> tuple[float, ...]:
-    order = list(Stage)
+def _rank_stage(stage: CheckStage, findings: list[CheckFinding]) -> tuple[float, ...]:
+    order = list(CheckStage)
     if stage in WORKER_STAGES:
         return order.index(WORKER_STAGES[0]), min(map(_read_exposure, findings)), order.index(stage)
     return (order.index(stage),)
 
 
-def _name_quantity(finding: Finding) -> str:
+def _name_quantity(finding: CheckFinding) -> str:
     """Return a topic without the fold-out and the pipeline that RubinTV adds."""
     return finding.topic.rpartition("/")[2].partition(" (")[0]
 
 
-def _merge(findings: list[Finding]) -> list[Difference]:
+def _merge(findings: list[CheckFinding]) -> list[Difference]:
     by_quantity = group_by(findings, lambda finding: (finding.kind, _name_quantity(finding)))
 
     # Destinations give a quantity different names, but the same values.
@@ -103,6 +103,6 @@ def _name_kind(difference: Difference) -> tuple[object, ...]:
     example = difference.findings[0]
     if difference.is_copy:
         return (example.stage,)
-    if example.kind is FindingKind.INVARIANT:
+    if example.kind is CheckFindingKind.INVARIANT:
         return example.kind, example.topic
     return example.stage, example.kind, difference.sources

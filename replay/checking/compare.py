@@ -15,17 +15,24 @@ from typing import Any, TypeVar
 from payloads.verdict.formatting import format_names
 from rapid.base.runtime.numbers import is_number
 from rapid.base.text.name_lists import join_first
-from rapid.board.requests.models import PROMPT, RequestState
+from rapid.coordination.requests.models import PROMPT, RequestState
 from rapid.definitions.metrics import split_metric_name
 from rapid.errors import ConfigurationError
 from rapid.stores.results.models import Scalar
 from replay.checking.compare_outcomes import compare_outcomes, compare_verdicts
 from replay.checking.compare_outputs import compare_outputs, find_skipped_exposures
-from replay.checking.findings import ISR_METRIC, VERDICT_KINDS, Finding, FindingKind, Stage, describe_change
+from replay.checking.findings import (
+    ISR_METRIC,
+    VERDICT_KINDS,
+    CheckFinding,
+    CheckFindingKind,
+    CheckStage,
+    describe_change,
+)
 from replay.checking.other_choices import find_other_choices
 from replay.checking.same_requests import ComparableRuns, RequestPair, comparable_runs, pair_requests
 from replay.checking.sentences import quote_difference, texts_agree
-from replay.checking.tolerances import Tolerance, Tolerances
+from replay.checking.tolerances import AllowedDifference, Tolerances
 from replay.checking.unrepeated import UNFINISHED_BACKLOG, Batch, Unrepeated, find_unrepeated
 from replay.playing.recorded_camera import list_camera_changes
 from replay.recording.dead_letters import find_unreproduced_errors
@@ -40,7 +47,7 @@ class MetricDifferences:
     """All values of one metric, in both nights."""
 
     metric: str
-    tolerance: Tolerance
+    tolerance: AllowedDifference
     expected: list[float] = field(default_factory=list)
     actual: list[float] = field(default_factory=list)
     where: list[str] = field(default_factory=list)
@@ -73,7 +80,7 @@ class CheckReport:
     unused: tuple[str, ...] = ()
     """Metric patterns in the tolerances that match no metric."""
 
-    findings: list[Finding] = field(default_factory=list)
+    findings: list[CheckFinding] = field(default_factory=list)
     differences: dict[str, MetricDifferences] = field(default_factory=dict)
     runs: ComparableRuns = field(default_factory=lambda: comparable_runs(()))
     unrepeated: Unrepeated = field(default_factory=Unrepeated)
@@ -111,14 +118,14 @@ class CheckReport:
         may_lack_outputs = manifest.version < FIRST_VERSION_WITH_OUTPUTS or any(manifest.invariants.values())
         return self.compares_outcomes and bool(self.expected.outputs and (self.actual.outputs or not may_lack_outputs))
 
-    def add(self, kind: FindingKind, where: str, message: str, excess: float = 0.0, **details: Any) -> None:
+    def add(self, kind: CheckFindingKind, where: str, message: str, excess: float = 0.0, **details: Any) -> None:
         """Record a finding."""
-        self.findings.append(Finding(kind, where, message, excess, **details))
+        self.findings.append(CheckFinding(kind, where, message, excess, **details))
 
     def count(self) -> dict[str, int]:
         """Return how many findings of each kind there are."""
         counts = Counter(finding.kind for finding in self.findings)
-        return {kind.value: counts[kind] for kind in FindingKind if kind in counts}
+        return {kind.value: counts[kind] for kind in CheckFindingKind if kind in counts}
 
 
 T = TypeVar("T", RecordedSummary, ResultTable)
@@ -172,7 +179,7 @@ def compare_recordings(
     _compare_latencies(report, effective_tolerances)
     report.invariants = dict(actual.manifest.invariants)
     report.findings += [
-        Finding(FindingKind.INVARIANT, name, problem, topic=name)
+        CheckFinding(CheckFindingKind.INVARIANT, name, problem, topic=name)
         for name, problems in report.invariants.items()
         for problem in problems
     ]
@@ -226,7 +233,7 @@ def _list_skipped_values(report: CheckReport, tolerances: Tolerances) -> Iterato
         yield f"these metrics or columns are new, and are compared once you accept them: {format_names(new, limit=20)}"
 
 
-def _find_tolerance(report: CheckReport, tolerances: Tolerances, metric: str) -> Tolerance | None:
+def _find_tolerance(report: CheckReport, tolerances: Tolerances, metric: str) -> AllowedDifference | None:
     """Return the tolerance of a metric; None if it is not compared."""
     is_sentence = report.compares_outcomes and metric.endswith("_note")  # It may be reworded, like a verdict.
     return None if is_sentence else tolerances.for_metric(metric)
@@ -289,14 +296,14 @@ def _format_batch(batch: Batch) -> str:
     return f"{exposure} {pipeline}" if run == PROMPT else f"{exposure} {pipeline} of {run}"
 
 
-def _compare_exposures(report: CheckReport, tolerances: Tolerances) -> Iterator[Finding]:
+def _compare_exposures(report: CheckReport, tolerances: Tolerances) -> Iterator[CheckFinding]:
     recorded, replayed = _select_summaries(report, tolerances)
     for batch in sorted(recorded.keys() - replayed.keys()):
-        yield Finding(FindingKind.MISSING_EXPOSURE, _format_batch(batch), "has no summary")
+        yield CheckFinding(CheckFindingKind.MISSING_EXPOSURE, _format_batch(batch), "has no summary")
     # The recording of an incident has only the results of the job or exposure that it is about.
     if not tolerances.extra and report.expected.manifest.incident is None:
         for batch in sorted(replayed.keys() - recorded.keys()):
-            yield Finding(FindingKind.EXTRA_EXPOSURE, _format_batch(batch), "had no summary in the recording")
+            yield CheckFinding(CheckFindingKind.EXTRA_EXPOSURE, _format_batch(batch), "had no summary in the recording")
 
 
 def _compare_summaries(report: CheckReport, tolerances: Tolerances) -> None:
@@ -308,7 +315,7 @@ def _compare_summaries(report: CheckReport, tolerances: Tolerances) -> None:
             continue
         if recorded_summary.is_complete and not replayed_summary.is_complete:
             report.add(
-                FindingKind.INCOMPLETE,
+                CheckFindingKind.INCOMPLETE,
                 location,
                 f"{replayed_summary.n_finished} of {replayed_summary.n_expected} detectors",
             )
@@ -317,7 +324,7 @@ def _compare_summaries(report: CheckReport, tolerances: Tolerances) -> None:
             replayed_detectors = set(replayed_summary.not_finished.get(state, ()))
             if recorded_detectors != replayed_detectors:
                 report.add(
-                    FindingKind.STATE,
+                    CheckFindingKind.STATE,
                     location,
                     f"{state}: {_format_numbers(replayed_detectors)} instead of {_format_numbers(recorded_detectors)}",
                 )
@@ -326,10 +333,10 @@ def _compare_summaries(report: CheckReport, tolerances: Tolerances) -> None:
                 message = (
                     f"{name}: {replayed_summary.control.get(name)!r} instead of {recorded_summary.control.get(name)!r}"
                 )
-                report.add(FindingKind.CONTROL, location, message)
+                report.add(CheckFindingKind.CONTROL, location, message)
         if tolerances.versions and recorded_summary.n_versions != replayed_summary.n_versions:
             message = f"{replayed_summary.n_versions} summaries instead of {recorded_summary.n_versions}"
-            report.add(FindingKind.VERSIONS, location, message)
+            report.add(CheckFindingKind.VERSIONS, location, message)
         if batch not in report.unrepeated.reasons:
             _compare_summary_values(report, tolerances, location, recorded_summary, replayed_summary)
 
@@ -345,8 +352,8 @@ def _compare_summary_values(
     else:
         _compare_verdict(report, tolerances, location, recorded, replayed)
         for kind in sorted(set(recorded.products) - set(replayed.products)) if report.compares_outcomes else ():
-            report.add(FindingKind.MISSING_PRODUCT, location, f"{kind} was not made", topic=kind)
-    _compare_values(report, tolerances, location, metrics, replayed.metrics, stage=Stage.SUMMARY)
+            report.add(CheckFindingKind.MISSING_PRODUCT, location, f"{kind} was not made", topic=kind)
+    _compare_values(report, tolerances, location, metrics, replayed.metrics, stage=CheckStage.SUMMARY)
 
 
 def _compare_verdict(
@@ -360,7 +367,7 @@ def _compare_verdict(
         report.findings.append(finding)
         if finding.kind in VERDICT_KINDS:
             report.changed_verdicts.append((recorded, replayed))
-    _compare_values(report, tolerances, location, recorded.checks, replayed.checks, stage=Stage.VERDICT)
+    _compare_values(report, tolerances, location, recorded.checks, replayed.checks, stage=CheckStage.VERDICT)
 
 
 def _format_numbers(ids: Iterable[int]) -> str:
@@ -374,12 +381,12 @@ def _compare_results(report: CheckReport, tolerances: Tolerances) -> None:
         location = _format_batch(batch)
         present = set(replayed_table.detectors) if replayed_table is not None else set()
         if missing := set(recorded_table.detectors) - present:
-            report.add(FindingKind.MISSING_DETECTOR, location, f"no result of {_format_numbers(missing)}")
+            report.add(CheckFindingKind.MISSING_DETECTOR, location, f"no result of {_format_numbers(missing)}")
         if replayed_table is None:
             continue
         allows_extra = tolerances.extra or report.unrepeated.reasons.get(batch) == UNFINISHED_BACKLOG
         if not allows_extra and (extra := present - set(recorded_table.detectors)):
-            report.add(FindingKind.EXTRA_DETECTOR, location, f"results of {_format_numbers(extra)}")
+            report.add(CheckFindingKind.EXTRA_DETECTOR, location, f"results of {_format_numbers(extra)}")
         if batch not in report.unrepeated.reasons:
             _compare_rows(report, tolerances, location, recorded_table, replayed_table)
 
@@ -387,7 +394,7 @@ def _compare_results(report: CheckReport, tolerances: Tolerances) -> None:
 def _compare_rows(
     report: CheckReport, tolerances: Tolerances, batch_name: str, recorded: ResultTable, replayed: ResultTable
 ) -> None:
-    stage = Stage.CALIBS if "calib_id" in recorded.metrics else Stage.MEASUREMENT
+    stage = CheckStage.CALIBS if "calib_id" in recorded.metrics else CheckStage.MEASUREMENT
     for detector in sorted(set(recorded.detectors) & set(replayed.detectors)):
         location = f"{batch_name} detector {detector}"
         recorded_row = _read_row(recorded, detector, with_details=report.compares_outcomes)
@@ -397,7 +404,11 @@ def _compare_rows(
         now = replayed_row.pop(APPLIED_CALIBS, None) or "no calib"
         if now != then:
             report.add(
-                FindingKind.CALIB, location, f"processed with {now} instead of {then}", math.inf, made_in=Stage.ISR
+                CheckFindingKind.CALIB,
+                location,
+                f"processed with {now} instead of {then}",
+                math.inf,
+                made_in=CheckStage.ISR,
             )
         _compare_values(report, tolerances, location, recorded_row, replayed_row, stage=stage)
 
@@ -415,7 +426,7 @@ def _compare_values(
     recorded_metrics: Mapping[str, Scalar],
     replayed_metrics: Mapping[str, Scalar],
     *,
-    stage: Stage,
+    stage: CheckStage,
 ) -> None:
     """Compare values by name. In a name such as ``amplifier C00/gain``, the last part is the metric."""
     for path, expected in recorded_metrics.items() if report.has_compared_metrics else ():
@@ -436,8 +447,8 @@ def _compare_values(
             continue
 
         message, excess = problem
-        kind = FindingKind.MISSING_METRIC if actual is None else FindingKind.METRIC
-        made_in = Stage.ISR if stage is Stage.MEASUREMENT and ISR_METRIC.fullmatch(metric) else stage
+        kind = CheckFindingKind.MISSING_METRIC if actual is None else CheckFindingKind.METRIC
+        made_in = CheckStage.ISR if stage is CheckStage.MEASUREMENT and ISR_METRIC.fullmatch(metric) else stage
         change = describe_change(expected, actual)
         report.add(kind, location, f"{metric}: {message}", excess, topic=metric, change=change, made_in=made_in)
 
@@ -455,7 +466,7 @@ def _compare_numbers(differences: MetricDifferences, location: str, old: float, 
     return f"{new:.6g} instead of {old:.6g}, {_format_excess(excess)} what is allowed", excess
 
 
-def _compare_others(metric: str, old: Scalar, new: Scalar, tolerance: Tolerance) -> tuple[str, float] | None:
+def _compare_others(metric: str, old: Scalar, new: Scalar, tolerance: AllowedDifference) -> tuple[str, float] | None:
     if isinstance(old, str) and isinstance(new, str):
         return None if texts_agree(metric, old, new, tolerance.covers) else (quote_difference(old, new), math.inf)
     if type(old) is type(new) and old == new:
@@ -482,7 +493,9 @@ def _compare_requests(report: CheckReport, tolerances: Tolerances, pairs: Iterab
             )
         if ended != recorded.ended:
             report.add(
-                FindingKind.REQUEST, recorded.request_id, f"ended as {ended or 'nothing'} instead of {recorded.ended}"
+                CheckFindingKind.REQUEST,
+                recorded.request_id,
+                f"ended as {ended or 'nothing'} instead of {recorded.ended}",
             )
         elif replayed is not None and report.compares_outcomes:
             answer = recorded.answer
@@ -490,7 +503,7 @@ def _compare_requests(report: CheckReport, tolerances: Tolerances, pairs: Iterab
             if _rests_on_timing(report, tolerances, recorded, replayed):
                 answer = {path: answer[path] for path in answer.keys() & {"n_exposures", "error"}}
                 report.notes.append(f"the values in the {location} were not compared, because they rest on its moment")
-            _compare_values(report, tolerances, location, answer, replayed.answer, stage=Stage.REQUESTS)
+            _compare_values(report, tolerances, location, answer, replayed.answer, stage=CheckStage.REQUESTS)
 
 
 def _rests_on_timing(
@@ -515,15 +528,15 @@ def _rests_on_timing(
     # The replay has repeated these, but perhaps only after the answer.
     repeated = select(summary.exposure for summary in report.expected.summaries if summary.has_raced_a_calib)
     trial = CheckReport(report.expected, report.actual)
-    _compare_values(trial, tolerances, "", repeated, replayed.answer, stage=Stage.REQUESTS)
+    _compare_values(trial, tolerances, "", repeated, replayed.answer, stage=CheckStage.REQUESTS)
     return not trial.is_good
 
 
-def _compare_incidents(expected: Recording, actual: Recording) -> Iterator[Finding]:
+def _compare_incidents(expected: Recording, actual: Recording) -> Iterator[CheckFinding]:
     recorded, replayed = expected.manifest.incident, actual.manifest.incident
     if recorded is not None and replayed is not None and recorded.subject == replayed.subject:
         for job, problem in find_unreproduced_errors(recorded.errors, replayed.errors):
-            yield Finding(FindingKind.FAILURE, job, problem)
+            yield CheckFinding(CheckFindingKind.FAILURE, job, problem)
 
 
 def _compare_latencies(report: CheckReport, tolerances: Tolerances) -> None:
@@ -554,6 +567,6 @@ def _compare_latencies(report: CheckReport, tolerances: Tolerances) -> None:
                 f"the budget is {budget_s:.2f} s"
             )
             if "latency" in tolerances.model_fields_set:
-                report.add(FindingKind.LATENCY, name, message, replayed_latency_s / budget_s)
+                report.add(CheckFindingKind.LATENCY, name, message, replayed_latency_s / budget_s)
             else:  # A busy machine must not fail unchanged code.
                 report.notes.append(f"{name} latency is {message}")

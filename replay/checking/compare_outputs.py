@@ -10,13 +10,13 @@ from decimal import Decimal
 from rapid.base.runtime.mappings import select_keys
 from rapid.base.text.plurals import pluralize
 from rapid.stores.results.models import Scalar
-from replay.checking.findings import Finding, FindingKind, describe_change
+from replay.checking.findings import CheckFinding, CheckFindingKind, describe_change
 from replay.checking.other_choices import find_other_choices
 from replay.checking.sentences import quote_difference, texts_agree
-from replay.checking.tolerances import Tolerance, Tolerances
+from replay.checking.tolerances import AllowedDifference, Tolerances
 from replay.recording.models import ALERTS, SELECTION, OutputTable, Recording
 
-KIND_BY_DESTINATION = {ALERTS: FindingKind.ALERT, SELECTION: FindingKind.SELECTION}
+KIND_BY_DESTINATION = {ALERTS: CheckFindingKind.ALERT, SELECTION: CheckFindingKind.SELECTION}
 
 IDENTIFIER_COLUMN = re.compile(r"(.*[_ ])?id|exposure|visit|day_obs|seq_num|detector(_number)?")
 """The columns with numbers that are names, and so have no tolerance."""
@@ -27,7 +27,7 @@ MIN_ROUNDED_DIGITS = 3
 
 def compare_outputs(
     expected: Recording, actual: Recording, tolerances: Tolerances, skipped: Set[int] = frozenset()
-) -> Iterator[Finding]:
+) -> Iterator[CheckFinding]:
     """Yield the differences outside the skipped exposures. A new table or column is none, but a new row or cell is."""
     recorded = {table.key: table for table in expected.outputs}
     replayed = {table.key: table for table in actual.outputs}
@@ -41,7 +41,9 @@ def compare_outputs(
     undelivered = _find_undelivered(expected, actual, skipped)
     for destination, exposures in undelivered.items():
         message = f"{pluralize(exposures, 'exposure')} did not arrive during the night"
-        yield Finding(FindingKind.UNDELIVERED, f"{min(exposures)} {destination}", message, math.inf, source=destination)
+        yield CheckFinding(
+            CheckFindingKind.UNDELIVERED, f"{min(exposures)} {destination}", message, math.inf, source=destination
+        )
 
     for key, table in (replayed | recorded).items():
         if table.destination in undelivered and table.exposure in {None, *undelivered[table.destination]}:
@@ -56,9 +58,9 @@ def compare_outputs(
             continue
 
         empty = OutputTable(destination=table.destination, name=table.name, exposure=table.exposure, rows=())
-        kind = KIND_BY_DESTINATION.get(table.destination, FindingKind.OUTPUT)
-        title = f"{table.destination} {table.name}" if kind is FindingKind.OUTPUT else table.name
-        is_partial = kind is FindingKind.OUTPUT and bool(
+        kind = KIND_BY_DESTINATION.get(table.destination, CheckFindingKind.OUTPUT)
+        title = f"{table.destination} {table.name}" if kind is CheckFindingKind.OUTPUT else table.name
+        is_partial = kind is CheckFindingKind.OUTPUT and bool(
             expired if table.exposure is None else table.exposure in expired
         )
         differences = _compare_table(
@@ -102,7 +104,7 @@ def _compare_table(
     tolerances: Tolerances,
     *,
     is_partial: bool,
-) -> Iterator[Finding]:
+) -> Iterator[CheckFinding]:
     """Yield the differences, each with its row as its place. Of a partial recording, only what it has is compared."""
     then, now = recorded.read_rows(), replayed.read_rows()
     if is_partial:
@@ -115,14 +117,14 @@ def _compare_table(
         }
     elif recorded.all_rows != replayed.all_rows:
         message = f"{replayed.all_rows or len(now)} instead of {recorded.all_rows or len(then)}"
-        yield Finding(FindingKind.OUTPUT, "", message, math.inf, topic="rows")
+        yield CheckFinding(CheckFindingKind.OUTPUT, "", message, math.inf, topic="rows")
         return
 
     for row in sorted(then.keys() ^ now.keys()):
         change = "is missing" if row in then else "is new"
         text = (then | now)[row].get("text")
-        yield Finding(
-            FindingKind.OUTPUT,
+        yield CheckFinding(
+            CheckFindingKind.OUTPUT,
             row,
             f'{change}: "{text}"' if text else change,
             math.inf,
@@ -140,10 +142,12 @@ def _compare_table(
                 label = re.sub("^_", "colour of ", column)
                 message = f"{label}: {quote_difference(old, new)}"
                 excess = _measure_excess(old, new, tolerances.default)
-                yield Finding(FindingKind.OUTPUT, row, message, excess, label, change=describe_change(old, new))
+                yield CheckFinding(
+                    CheckFindingKind.OUTPUT, row, message, excess, label, change=describe_change(old, new)
+                )
 
 
-def _measure_excess(old: Scalar, new: Scalar, tolerance: Tolerance) -> float:
+def _measure_excess(old: Scalar, new: Scalar, tolerance: AllowedDifference) -> float:
     if isinstance(old, int | float) and isinstance(new, int | float):
         return tolerance.excess(old, new)
     return math.inf

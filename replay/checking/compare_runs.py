@@ -3,10 +3,13 @@
 Both are read from the results store as recordings, and compared like a night and its replay.
 """
 
-from collections.abc import Iterable
-from dataclasses import dataclass
+from collections.abc import Iterable, Sequence
+from dataclasses import asdict, dataclass
 from datetime import UTC, datetime
+from typing import Any
 
+from rapid.base.runtime.mappings import drop_keys
+from rapid.base.text.plurals import pluralize
 from rapid.errors import ConfigurationError
 from rapid.stores.results.night import iter_summaries
 from rapid.stores.results.store import ResultsStore
@@ -94,6 +97,19 @@ def compare_verdicts(
     return pairs
 
 
+def describe_changed_grades(pairs: Sequence[VerdictPair], *, before: str, after: str) -> list[str]:
+    """Return the lines with which a comparison begins: how many grades have changed, and each of them."""
+    changed = [pair for pair in pairs if not pair.is_same_word]
+    heading = f"verdicts: the same grade for {len(pairs) - len(changed)} of {pluralize(pairs, 'exposure')}"
+    lines = [f"{pair.exposure_id}\n  {before}: {pair.before}\n  {after}: {pair.after}" for pair in changed]
+    return [heading, *lines] if pairs else []
+
+
+def serialize_verdicts(pairs: Sequence[VerdictPair]) -> dict[str, Any]:
+    """Return the fields of a comparison's JSON that are about the grades."""
+    return {"n_verdicts": len(pairs), "other_verdicts": [asdict(pair) for pair in pairs if not pair.is_same_word]}
+
+
 def _list_exposures_of_run(results: ResultsStore, camera: str, run: str, nights: list[int]) -> set[int]:
     return {
         summary.exposure
@@ -114,7 +130,9 @@ def _as_recording(
             if table.run == run and (table.exposure, table.pipeline) in pipelines
         ],
         summaries=[
-            summary.model_copy(update={"run": COMMON_RUN_NAME})
+            summary.model_copy(
+                update={"run": COMMON_RUN_NAME, "not_finished": drop_keys(summary.not_finished, {"excluded"})}
+            )
             for summary in summaries
             if summary.run == run and (summary.exposure, summary.pipeline) in pipelines
         ],

@@ -5,7 +5,7 @@ from dataclasses import dataclass
 from enum import StrEnum
 
 
-class FindingKind(StrEnum):
+class CheckFindingKind(StrEnum):
     """The kind of a difference between the recording and its replay."""
 
     GRADE = "other grade"
@@ -34,11 +34,11 @@ class FindingKind(StrEnum):
     INVARIANT = "invariant"
 
 
-VERDICT_KINDS = frozenset({FindingKind.GRADE, FindingKind.CAUSE, FindingKind.ADVICE})
+VERDICT_KINDS = frozenset({CheckFindingKind.GRADE, CheckFindingKind.CAUSE, CheckFindingKind.ADVICE})
 """The differences that the texts of the two verdicts show."""
 
 
-class Stage(StrEnum):
+class CheckStage(StrEnum):
     """The steps through which an exposure passes, in their order."""
 
     SYSTEM = "system"
@@ -55,15 +55,20 @@ class Stage(StrEnum):
 
 
 KINDS_BY_STAGE = {
-    Stage.SYSTEM: {FindingKind.INVARIANT},
-    Stage.HEAD: {FindingKind.SELECTION, FindingKind.CONTROL, FindingKind.EXTRA_EXPOSURE, FindingKind.EXTRA_DETECTOR},
-    Stage.MEASUREMENT: {FindingKind.MISSING_DETECTOR, FindingKind.STATE, FindingKind.FAILURE},
-    Stage.CALIBS: {FindingKind.CALIB},
-    Stage.VERDICT: {*VERDICT_KINDS, FindingKind.FIRST_VERDICT},
-    Stage.ALERTS: {FindingKind.ALERT},
-    Stage.REQUESTS: {FindingKind.REQUEST},
-    Stage.PUBLISHING: {FindingKind.UNDELIVERED, FindingKind.OUTPUT},
-    Stage.TIMING: {FindingKind.LATENCY},
+    CheckStage.SYSTEM: {CheckFindingKind.INVARIANT},
+    CheckStage.HEAD: {
+        CheckFindingKind.SELECTION,
+        CheckFindingKind.CONTROL,
+        CheckFindingKind.EXTRA_EXPOSURE,
+        CheckFindingKind.EXTRA_DETECTOR,
+    },
+    CheckStage.MEASUREMENT: {CheckFindingKind.MISSING_DETECTOR, CheckFindingKind.STATE, CheckFindingKind.FAILURE},
+    CheckStage.CALIBS: {CheckFindingKind.CALIB},
+    CheckStage.VERDICT: {*VERDICT_KINDS, CheckFindingKind.FIRST_VERDICT},
+    CheckStage.ALERTS: {CheckFindingKind.ALERT},
+    CheckStage.REQUESTS: {CheckFindingKind.REQUEST},
+    CheckStage.PUBLISHING: {CheckFindingKind.UNDELIVERED, CheckFindingKind.OUTPUT},
+    CheckStage.TIMING: {CheckFindingKind.LATENCY},
 }
 """The other kinds belong to the summary, unless a finding names its stage."""
 
@@ -81,10 +86,10 @@ def describe_change(old: object, new: object) -> str:
 
 
 @dataclass(frozen=True)
-class Finding:
+class CheckFinding:
     """One difference or problem."""
 
-    kind: FindingKind
+    kind: CheckFindingKind
     where: str
     message: str
     excess: float = 0.0
@@ -95,10 +100,12 @@ class Finding:
     """The destination, if an output differs."""
     change: str = ""
     """The two values, from `describe_change`."""
-    made_in: Stage | None = None
+    made_in: CheckStage | None = None
     """Its stage, if that does not follow from its kind."""
 
     @property
-    def stage(self) -> Stage:
+    def stage(self) -> CheckStage:
         """The step at which the difference shows."""
-        return self.made_in or next((one for one, kinds in KINDS_BY_STAGE.items() if self.kind in kinds), Stage.SUMMARY)
+        return self.made_in or next(
+            (one for one, kinds in KINDS_BY_STAGE.items() if self.kind in kinds), CheckStage.SUMMARY
+        )

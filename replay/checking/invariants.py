@@ -92,7 +92,7 @@ class RawStateChecker:
         delivered: DeliveryLog,
         results: ResultsStore,
         products: DirectoryStore,
-        board: JobQueue,
+        job_queue: JobQueue,
         *,
         interruptions: Sequence[Interruption] = (),
         memory_s: float = math.inf,
@@ -100,7 +100,7 @@ class RawStateChecker:
         self._camera = camera
         self._delivered = delivered
         self._results = results
-        self._board = board
+        self._job_queue = job_queue
         self._memory_s = memory_s
         self.products = ProductChecker(camera, delivered, results, products, interruptions)
 
@@ -111,7 +111,7 @@ class RawStateChecker:
 
     def _read_batches(self) -> dict[int, list[BatchState]]:
         """Return the job queue's batches by exposure, without calib builds, which have several exposures."""
-        states = [self._board.state(key) for key in self._board.recent(MAX_BATCHES)]
+        states = [self._job_queue.state(key) for key in self._job_queue.recent(MAX_BATCHES)]
         batches: dict[int, list[BatchState]] = {}
         for state in states:
             if state is not None and not state.key.is_build:
@@ -162,7 +162,7 @@ class RawStateChecker:
         for exposure_id, states in batches.items():
             for state in states:
                 yield from find_unfinished_work(state, self._delivered.raws.get(exposure_id, {}))
-        status = self._board.status()
+        status = self._job_queue.status()
         for name in ("running", "delayed", "gathers_due", "gathers_running"):
             if getattr(status, name):
                 yield f"the job queue has {getattr(status, name)} {name}"
@@ -186,7 +186,7 @@ class RawStateChecker:
             unexpected = final_states[exposure_id].finished - set(raws)
             if unexpected:
                 yield f"{exposure_id}: results of raws that never came: {sorted(unexpected)}"
-        failed_jobs = [job for job in self._board.dead_letters(QUERY_LIMIT) if job.detector is not None]
+        failed_jobs = [job for job in self._job_queue.dead_letters(QUERY_LIMIT) if job.detector is not None]
         if len(failed_jobs) != len(self._results.failures(self._camera, limit=QUERY_LIMIT)):
             yield f"{len(failed_jobs)} dead letters, but not as many failures in the results store"
 
@@ -200,8 +200,8 @@ class RawStateChecker:
             low, because the finished detectors are restored from the results store but the counter is not.
         """
         n_finished, queued = 0, set()
-        for key in self._board.recent(MAX_BATCHES):
-            state = self._board.state(key)
+        for key in self._job_queue.recent(MAX_BATCHES):
+            state = self._job_queue.state(key)
             if state is None:
                 continue
             queued.add((key.exposure_id, key.pipeline))
@@ -215,7 +215,7 @@ class RawStateChecker:
                 summary = self._results.latest_summary(self._camera, exposure_id, pipeline=pipeline)
                 if summary is not None and (exposure_id, pipeline + AFTERBURNER_SUFFIX) not in queued:
                     n_finished += summary.n_afterburned
-        counters = self._board.status().counters
+        counters = self._job_queue.status().counters
         counted = counters.get("finished", 0) - counters.get("results_replaced", 0)
         if counted > n_finished or (counted < n_finished and not may_have_lost_writes):
             yield f"{counted} completions were counted, {n_finished} detectors are finished"
@@ -235,7 +235,7 @@ class RawStateChecker:
         The batch of an afterburner has no summary: its metrics are added to the summary of the pipeline that it follows.
         """
         # A summary lacks the detectors that wait to be processed again, as after a late calib.
-        may_shrink = self._board.status().counters.get("results_replaced", 0) > 0
+        may_shrink = self._job_queue.status().counters.get("results_replaced", 0) > 0
         for states in self._read_batches().values():
             for state in states:
                 if (base := base_pipeline_name(state.key.pipeline)) is not None:
@@ -258,7 +258,7 @@ class RawStateChecker:
 
 
 def find_pending_afterburners(
-    board: JobQueue, results: ResultsStore, camera: Camera, pipelines: Iterable[Pipeline]
+    job_queue: JobQueue, results: ResultsStore, camera: Camera, pipelines: Iterable[Pipeline]
 ) -> Iterator[str]:
     """Yield the afterburners that the head has not enqueued yet.
 
@@ -266,16 +266,16 @@ def find_pending_afterburners(
     """
     afterburners = {pipeline.name: pipeline.after for pipeline in pipelines if pipeline.after is not None}
     plans = RunLookup(camera, results)
-    for key in board.recent(MAX_BATCHES) if afterburners else ():
+    for key in job_queue.recent(MAX_BATCHES) if afterburners else ():
         afterburner = afterburners.get(key.pipeline)
-        state = board.state(key)
+        state = job_queue.state(key)
         if afterburner is None or state is None or not state.finished:
             continue
         if key.run != PROMPT_RUN:
             plan = plans.find_by_run(key.run) if afterburner.after_runs == "every" else None
             if plan is None or plan.is_cancelled:
                 continue
-        if board.state(key.model_copy(update={"pipeline": afterburner.name})) is None:
+        if job_queue.state(key.model_copy(update={"pipeline": afterburner.name})) is None:
             yield f"{key.id}: its afterburner is not in the job queue"
 
 

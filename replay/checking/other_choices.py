@@ -7,8 +7,8 @@ import math
 from collections.abc import Iterator, Mapping
 from typing import Any
 
-from rapid.board.control.models import ControlState
-from rapid.board.requests.models import PROMPT
+from rapid.coordination.control.models import ControlState
+from rapid.coordination.requests.models import PROMPT
 from rapid.definitions.exposure.models import ImageType
 from rapid.stores.results.models import DetectorState
 from replay.playing.recorded_decisions import IMPOSSIBLE_CADENCE_S, plan_shedding
@@ -123,7 +123,7 @@ def _has_raced_a_request(night: Recording, summary: RecordedSummary) -> bool:
 
 
 def _is_guessed(summary: RecordedSummary) -> bool:
-    """Return whether an earlier release has recorded CCDs as deferred that its head never defers."""
+    """Return whether a recording calls CCDs deferred that its head never defers."""
     is_never_deferred = DetectorState.EXCLUDED in summary.not_finished or summary.image_type == ImageType.CWFS
     is_partial = summary.control.get("pattern") != "all" or "shed_to" in summary.control
     return "backlog" not in summary.control and is_never_deferred and is_partial

@@ -12,7 +12,7 @@ from payloads.measured import as_finite_float
 from rapid.base.text.plurals import pluralize
 from replay.checking.causes import Difference, trace_differences
 from replay.checking.compare import CheckReport, MetricDifferences
-from replay.checking.findings import VERDICT_KINDS, Finding, FindingKind, Stage
+from replay.checking.findings import VERDICT_KINDS, CheckFinding, CheckFindingKind, CheckStage
 from replay.recording.models import PLAYED, PixelKind, RecordedSummary
 
 T = TypeVar("T")
@@ -58,9 +58,9 @@ def _list_verdicts(report: CheckReport) -> list[str]:
     lines = []
     for then, now in _take_turns(by_change.values())[:MAX_VERDICTS]:
         for label, verdict in ((f"{then.exposure} was:", then.verdict), ("now:", now.verdict)):
-            lines.append(f"{Stage.VERDICT:12}{label:>18} {verdict.text if verdict else 'No verdict.'}")
+            lines.append(f"{CheckStage.VERDICT:12}{label:>18} {verdict.text if verdict else 'No verdict.'}")
     if (n_more := len(report.changed_verdicts) - MAX_VERDICTS) > 0:
-        lines.append(f"{Stage.VERDICT:12}and {pluralize(n_more, 'more changed verdict')}")
+        lines.append(f"{CheckStage.VERDICT:12}and {pluralize(n_more, 'more changed verdict')}")
     return lines
 
 
@@ -78,7 +78,7 @@ def _list_differences(report: CheckReport, limit: int) -> list[str]:
     further = _take_turns([index] * (len(kind) - 1) for index, kind in enumerate(kinds) if not kind[0].is_copy)
     n_further = Counter(further[: max(limit - len(kinds), 0)])
 
-    lines = [f"{Stage.SYSTEM:12}{problem}" for problem in report.invariants.get(PLAYED, ())]
+    lines = [f"{CheckStage.SYSTEM:12}{problem}" for problem in report.invariants.get(PLAYED, ())]
     verdict_lines = _list_verdicts(report)
     for index, differences in enumerate(kinds):
         example = differences[0].example
@@ -163,9 +163,9 @@ def _format_excess(value: float) -> str:
     return f"{value:.3g}" if math.isfinite(value) else "nothing allowed"
 
 
-def _sort_findings(findings: Iterable[Finding]) -> list[Finding]:
+def _sort_findings(findings: Iterable[CheckFinding]) -> list[CheckFinding]:
     # Grades first, then other words and missing results, then values, the worst first, and last the outputs.
-    kinds = list(FindingKind)
+    kinds = list(CheckFindingKind)
     return sorted(
         findings,
         key=lambda finding: (
@@ -211,8 +211,8 @@ def serialize_report(report: CheckReport) -> dict[str, Any]:
     }
 
 
-def render_html(report: CheckReport, *, title: str = "") -> str:
-    """Return the comparison as one self-contained page."""
+def render_html(report: CheckReport, *, title: str = "", grades: Iterable[str] = ()) -> str:
+    """Return the comparison as one self-contained page, which begins with the lines of ``grades``."""
     from jinja2 import Environment, FileSystemLoader, StrictUndefined
 
     loader = FileSystemLoader(Path(__file__).parent)
@@ -222,6 +222,7 @@ def render_html(report: CheckReport, *, title: str = "") -> str:
     recorded_unit_s, replayed_unit_s = loops_s if report.can_compare_latencies else (1.0, 1.0)
     return environment.get_template("report.html").render(
         report=report,
+        grades=list(grades),
         title=title or f"Replay of {report.expected.manifest.title or report.expected.manifest.camera}",
         result=_format_result_line(report),
         pictures={picture.exposure: picture.jpeg for picture in (*report.expected.pictures, *report.actual.pictures)},

@@ -6,7 +6,7 @@ A comparison cannot always tell, because the values of a request are left out if
 import contextlib
 from collections.abc import Iterator, Mapping
 
-from rapid.board.requests.models import RequestRecord
+from rapid.coordination.requests.models import RequestRecord
 from rapid.definitions.pipeline.store import load_pipeline
 from rapid.errors import RapidError
 from rapid.stores.results.store import ResultsStore

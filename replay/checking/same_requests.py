@@ -9,7 +9,7 @@ from typing import Any, NamedTuple
 
 from pydantic import ValidationError
 
-from rapid.board.requests.models import PROMPT, RequestRecord, RequestSpec, RequestState
+from rapid.coordination.requests.models import PROMPT, RequestRecord, RequestSpec, RequestState
 from rapid.errors import ConfigurationError
 from replay.recording.events import NightEvent, RequestEvent
 

@@ -15,7 +15,7 @@ from rapid.errors import ConfigurationError
 RATE_SUFFIXES = ("_per_s", "_e_s", "_adu_s")
 
 
-class Tolerance(FrozenModel):
+class AllowedDifference(FrozenModel):
     """The allowed difference of a metric: the larger of a relative and an absolute tolerance."""
 
     rel: float = Field(default=0.0, ge=0, allow_inf_nan=False, description="Fraction of the expected value.")
@@ -43,8 +43,8 @@ class LatencyBudget(FrozenModel):
 class Tolerances(FrozenModel):
     """The tolerances of a comparison. Keys of ``metrics`` may contain ``*``; the longest matching key applies."""
 
-    default: Tolerance = Tolerance(rel=1e-3, abs=1e-6)
-    metrics: dict[MetricPattern, Tolerance] = Field(default_factory=dict)
+    default: AllowedDifference = AllowedDifference(rel=1e-3, abs=1e-6)
+    metrics: dict[MetricPattern, AllowedDifference] = Field(default_factory=dict)
     ignore: tuple[str, ...] = Field(
         default=(),
         description="Metrics to leave out. If unset, these are times (`*_s`), but not rates.",
@@ -59,7 +59,7 @@ class Tolerances(FrozenModel):
     versions: bool = Field(default=False, description="Whether exposures must have the same number of summaries.")
     extra: bool = Field(default=False, description="Whether additional exposures and detectors are allowed.")
 
-    def for_metric(self, metric: str) -> Tolerance | None:
+    def for_metric(self, metric: str) -> AllowedDifference | None:
         """Return the tolerance of a metric; None if it is not compared."""
         is_time = metric.endswith("_s") and not metric.endswith(RATE_SUFFIXES)
         if is_time and "ignore" not in self.model_fields_set:
@@ -69,7 +69,7 @@ class Tolerances(FrozenModel):
         matching = [key for key in self.metrics if fnmatch.fnmatchcase(metric, key)]
         return self.metrics[max(matching, key=len)] if matching else self.default
 
-    def for_output(self, column: str) -> Tolerance | None:
+    def for_output(self, column: str) -> AllowedDifference | None:
         """Return the tolerance of a column at a destination; None if it is not compared.
 
         Destinations rename and combine metrics, so a column without a tolerance of its own gets the widest relative one.
@@ -78,7 +78,7 @@ class Tolerances(FrozenModel):
         if tolerance is not self.default:
             return tolerance
         given = [self.default, *self.metrics.values()]
-        return Tolerance(rel=max(one.rel for one in given), abs=self.default.abs)
+        return AllowedDifference(rel=max(one.rel for one in given), abs=self.default.abs)
 
 
 def load_tolerances(path: Path) -> Tolerances:

@@ -4,7 +4,7 @@ import math
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 
-from rapid.board.requests.models import PROMPT
+from rapid.coordination.requests.models import PROMPT
 from rapid.stores.results.log_schema import night_log
 from rapid.stores.results.models import DetectorState
 from replay.checking.other_choices import find_free_shedding

@@ -223,21 +223,24 @@ def _make_target(to: str, notify: str) -> "RawTarget":
 def _connect_system(night: "Recording", redis: str | None, data: Path | None) -> "SystemTarget | None":
     if redis is None:
         return None
-    from rapid.board.control.store import ControlStore
+    from rapid.coordination.control.store import ControlStore
     from rapid.definitions.pipeline.store import default_pipeline_registry
     from rapid.job_queue.client import JobQueue
     from replay.playing.targets import SystemTarget
 
     camera = night.camera()
-    board = JobQueue(redis, camera.name, outage_s=10.0)
-    board.load()
-    if not board.status().leader:
+    job_queue = JobQueue(redis, camera.name, outage_s=10.0)
+    job_queue.load_lua_functions()
+    if not job_queue.status().leader:
         raise ConfigurationError(
             "redis", f"no head of {camera.name} is active there: is a system for that camera running?"
         )
     results = open_results_in(data) if data is not None else None
     return SystemTarget(
-        camera, board, control=ControlStore(board.connection, camera, default_pipeline_registry()), results=results
+        camera,
+        job_queue,
+        control=ControlStore(job_queue.connection, camera, default_pipeline_registry()),
+        results=results,
     )
 
 

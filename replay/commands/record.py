@@ -177,20 +177,20 @@ def _read_job_queue_events(url: str, camera: str, notes: "CollectedNight") -> No
     """Read the events that the job queue still holds."""
     from datetime import UTC, datetime
 
-    from rapid.board.next_visit import store as visits
+    from rapid.coordination.next_visit import store as visits
     from rapid.job_queue.client import JobQueue
     from replay.recording.announced_visits import read_announcements
 
-    with JobQueue(url, camera, outage_s=5.0) as board:
+    with JobQueue(url, camera, outage_s=5.0) as job_queue:
         last_id = "0"
-        while events := board.events(last_id, timeout_s=0.01):
+        while events := job_queue.events(last_id, timeout_s=0.01):
             last_id = events[-1].event_id
             notes.add_events(events)
         last_id = "0-0"
-        while entries := board.execute(visits.follow, last_id, timeout_s=0.01):
+        while entries := job_queue.execute(visits.follow, last_id, timeout_s=0.01):
             last_id = entries[-1].entry_id
             notes.visits += read_announcements(entries)
-        notes.times.add(datetime.now(UTC).timestamp() * 1000, board.now_ms())
+        notes.times.add(datetime.now(UTC).timestamp() * 1000, job_queue.now_ms())
 
 
 async def _record_live(
@@ -213,11 +213,11 @@ async def _record_live(
             file=get_raw_stdout(),
         )
 
-    async with AsyncJobQueue(settings.redis_url, camera.name, outage_s=5.0) as board:
-        await board.time()  # reports an unreachable broker before the wait begins
+    async with AsyncJobQueue(settings.redis_url, camera.name, outage_s=5.0) as job_queue:
+        await job_queue.time()  # reports an unreachable broker before the wait begins
         print(f"following {settings.raws}; Ctrl-C ends the recording")
         recorder = LiveRecorder(
-            camera, settings.raws, board, day_obs=day_obs, idle_s=idle_s, on_arrival=report_progress
+            camera, settings.raws, job_queue, day_obs=day_obs, idle_s=idle_s, on_arrival=report_progress
         )
         notes = await recorder.run(stop)
     if sys.stdout.isatty():

@@ -46,7 +46,6 @@ def simulate(
     recording: Annotated[
         Path | None, typer.Option(help="Write a recording of the night, folder or .zip, instead of its raws.")
     ] = None,
-    plan_option: Annotated[Path | None, typer.Option("--plan", hidden=True)] = None,
     camera: Annotated[
         str | None,
         typer.Option(help="Simulate science exposures of this camera, without a plan; or the camera of --from."),
@@ -93,21 +92,20 @@ def simulate(
     if source is not None or faults:
         from replay.commands.inject import write_faulty_copy
 
-        if source is None or camera is None or out is None or plan or plan_option or recording or s3:
+        if source is None or camera is None or out is None or plan or recording or s3:
             raise ConfigurationError("from", "faults need --from, --camera and --out, and no plan, --recording or --s3")
         write_faulty_copy(source, out, camera=camera, faults=faults or (), every=every, seed=abs(seed or 0))
         return
     from replay.simulated.plan import PACKAGED_PLANS, NightPlan, load_plan, make_plan
 
-    plan_path = plan or plan_option
-    if camera is not None and plan_path is not None:
+    if camera is not None and plan is not None:
         raise ConfigurationError("plan", "use a plan or --camera, not both")
     night: NightPlan
     options = CameraOptions(exposures, physical_filter, seeing, calibs, stars)
     if camera is not None:
         night = _make_simple_plan(camera, options, day_obs=day_obs or DEFAULT_DAY_OBS, cadence=cadence)
     else:
-        night = load_plan(plan_path or PACKAGED_PLANS / "every_kind.yaml")
+        night = load_plan(plan or PACKAGED_PLANS / "every_kind.yaml")
         if ignored := options.list_changed():
             print(f"rapid: ignored without --camera: {', '.join(ignored)}. Change the plan instead.", file=sys.stderr)
     if overrides := {name: value for name, value in (("seed", seed), ("day_obs", day_obs)) if value is not None}:

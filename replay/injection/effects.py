@@ -12,7 +12,7 @@ from numpy.typing import NDArray
 from scipy import fft, signal
 
 from replay.injection.raw_file import DetectorPixels, Image
-from replay.injection.scene import Scene, moffat
+from replay.injection.scene import ImageParts, moffat
 
 Map = float | NDArray[np.floating]
 """One value for all pixels, or an array that broadcasts to the shape of the detector."""
@@ -71,7 +71,7 @@ def radii(half_side_px: float) -> NDArray[np.floating]:
     return np.hypot(offsets[:, None], offsets)
 
 
-def remaining_fraction(effects: Effects, scene: Scene, fwhm_px: float) -> float:
+def remaining_fraction(effects: Effects, scene: ImageParts, fwhm_px: float) -> float:
     """Return the fraction of the effective exposure time that remains; 0 if the pixels are not where or when they belong."""
     if effects.rolled_fraction or effects.is_repeated:
         return 0.0
@@ -82,7 +82,7 @@ def remaining_fraction(effects: Effects, scene: Scene, fwhm_px: float) -> float:
     return float(sharpness * np.mean(effects.star_factor**2 * scene.variance / variance))
 
 
-def _spread_sources(scene: Scene, kernel: Kernel, rng: np.random.Generator) -> tuple[Image, Map]:
+def _spread_sources(scene: ImageParts, kernel: Kernel, rng: np.random.Generator) -> tuple[Image, Map]:
     """Return the convolved sources, and the variance of their photons that the convolution has averaged away.
 
     The convolution also smooths the noise of the sky within the footprints. Noise with the missing power spectrum is
@@ -106,7 +106,7 @@ def _spread_sources(scene: Scene, kernel: Kernel, rng: np.random.Generator) -> t
     return np.asarray(spread, dtype=np.float32), np.maximum(photons, 0.0)
 
 
-def render(effects: Effects, scene: Scene, rng: np.random.Generator) -> Image:
+def render(effects: Effects, scene: ImageParts, rng: np.random.Generator) -> Image:
     """Return the image with the effects [electron]. Its noise is that which the changed light would have had."""
     stars, sky = effects.star_factor, effects.sky_factor
     sources, lost_variance = _spread_sources(scene, effects.kernel, rng)
@@ -119,7 +119,7 @@ def render(effects: Effects, scene: Scene, rng: np.random.Generator) -> Image:
     return np.asarray(scene.fixed + light + new_noise + effects.pickup_e, dtype=np.float32)
 
 
-def apply_effects(effects: Effects, scene: Scene, pixels: DetectorPixels, rng: np.random.Generator) -> None:
+def apply_effects(effects: Effects, scene: ImageParts, pixels: DetectorPixels, rng: np.random.Generator) -> None:
     """Change the counts of a detector in place. The caller supplies the counts of a repeated readout."""
     image = render(effects, scene, rng)
     for amp, segment, counts in pixels.imaging_pixels():

@@ -28,7 +28,7 @@ FWHM of 1.3 pixels have 0.19."""
 
 
 @dataclass(frozen=True)
-class Scene:
+class ImageParts:
     """The parts of one detector's image. Images have the shape of the detector, and are in electrons.
 
     Attributes
@@ -65,7 +65,7 @@ def moffat(radius_px: NDArray[np.floating], fwhm_px: float) -> NDArray[np.floati
     return (1.0 + (radius_px / (ALPHA_PER_FWHM * fwhm_px)) ** 2) ** -MOFFAT_BETA
 
 
-def separate(pixels: DetectorPixels, bias: DetectorPixels | None = None) -> Scene:
+def separate(pixels: DetectorPixels, bias: DetectorPixels | None = None) -> ImageParts:
     """Return the parts of a detector's image.
 
     Parameters
@@ -102,7 +102,7 @@ def separate(pixels: DetectorPixels, bias: DetectorPixels | None = None) -> Scen
     noise = signal - sources
     if fwhm_px:
         sources *= _saturation_factors(is_saturated, fwhm_px)
-    return Scene(sky, sources, footprints, noise, zero + spikes, variance, read_variance, is_empty, fwhm_px)
+    return ImageParts(sky, sources, footprints, noise, zero + spikes, variance, read_variance, is_empty, fwhm_px)
 
 
 def _measure_variance(signal: Image, is_empty: NDArray[np.bool_]) -> float:

@@ -1,7 +1,6 @@
 """Run a head (the role that finds raws and enqueues jobs) in this process, and pass raws to it directly.
 
-Raws are checked and compared with earlier ones as in the other sources (`rapid.outside.arrival.arrival_filter`). Workers read them
-from a folder.
+Raws are checked as in the other sources. Workers read them from a folder.
 """
 
 import asyncio
@@ -12,9 +11,9 @@ from pathlib import Path
 
 from rapid.definitions.camera.models import Camera
 from rapid.errors import NotFoundError, StoreError
-from rapid.outside.arrival.arrival_filter import ArrivalFilter, make_expected_sensors, make_quarantine
 from rapid.outside.arrival.decide import FileKind, classify_file
 from rapid.outside.arrival.inspect_file import FileSnapshot, inspect_file, make_raw_version
+from rapid.outside.arrival.messages import make_arrival, make_expected_sensors, make_quarantine
 from rapid.outside.arrival.models import Arrival, RawHeader
 from rapid.outside.arrival.source import read_raw
 from replay.simulated.fits_writer import write_atomically
@@ -35,7 +34,6 @@ class DirectSource:
     def __init__(self, root: Path, camera: Camera) -> None:
         self._root = root
         self._camera = camera
-        self._filter = ArrivalFilter()
         self._lock = threading.Lock()
         self._paths: list[str] = []
         self._consumer: tuple[asyncio.AbstractEventLoop, asyncio.Queue[str]] | None = None
@@ -55,7 +53,6 @@ class DirectSource:
 
     async def arrivals(self) -> AsyncIterator[Arrival]:
         """Yield all delivered files, then new ones; every call starts from the beginning."""
-        self._filter = ArrivalFilter()
         queue: asyncio.Queue[str] = asyncio.Queue()
         with self._lock:
             for path in self._paths:
@@ -74,10 +71,7 @@ class DirectSource:
         if snapshot.problem is not None:
             return make_quarantine(path, snapshot.problem, snapshot.stat_signature.size_bytes)
         if snapshot.header is not None:
-            return self._filter.admit(
-                snapshot.header,
-                make_raw_version(path, snapshot.stat_signature),
-            )
+            return make_arrival(snapshot.header, make_raw_version(path, snapshot.stat_signature))
         return make_expected_sensors(path, snapshot.sensors or frozenset(), self._camera)
 
     def read(self, uri: str) -> bytes:

@@ -4,7 +4,7 @@ import math
 import threading
 from collections.abc import Callable
 
-from replay.playing.board_events import QueueEventFollower
+from replay.playing.queue_events import QueueEventFollower
 from replay.recording.events import RawsEvent
 from replay.recording.models import Recording
 

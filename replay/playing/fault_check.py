@@ -11,7 +11,7 @@ from replay.playing.faults import (
     Freeze,
     FullDisk,
     Kill,
-    Outage,
+    OutageFault,
     PayloadFault,
     PowerCut,
     RawFault,
@@ -91,7 +91,7 @@ def validate_fault_targets(night: Recording, roles: Collection[str], *, has_buck
                     "--to s3://bucket/prefix?endpoint_url=http://...",
                 )
             continue
-        if not isinstance(fault, Kill | Freeze | Slow | Outage | FullDisk) or fault.target in {VALKEY, *roles}:
+        if not isinstance(fault, Kill | Freeze | Slow | OutageFault | FullDisk) or fault.target in {VALKEY, *roles}:
             continue
         raise ConfigurationError(
             f"fault {fault.kind}: target", f"{fault.target}: the system has {', '.join([VALKEY, *roles])}"

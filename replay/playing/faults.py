@@ -18,9 +18,10 @@ from collections.abc import Iterable, Mapping
 from dataclasses import replace
 from typing import Annotated, Any, Literal, Self, get_args
 
-from pydantic import AliasChoices, BaseModel, ConfigDict, Field, TypeAdapter, ValidationError, model_validator
+from pydantic import BaseModel, Field, TypeAdapter, ValidationError, model_validator
 
 from rapid.base.runtime.field_errors import attribute_to_field
+from rapid.base.text.former_keys import rename_former_keys
 from rapid.definitions.exposure.identifier_parsing import find_detectors
 from rapid.definitions.exposure.ids import exposure_id_to_seq_num
 from rapid.documents import FrozenModel
@@ -38,9 +39,6 @@ NOT_FITS = "raw_not_fits"
 
 
 class _Fault(FrozenModel):
-    # Recordings store renamed keys under their former names, so that earlier versions can play them.
-    model_config = ConfigDict(serialize_by_alias=True)
-
     probability: float = Field(
         default=1.0, gt=0, le=1, description="Probability of the fault; for raws and payloads, of each raw."
     )
@@ -86,8 +84,6 @@ class Freeze(_JobTimedFault):
     )
     until_reassigned: bool = Field(
         default=False,
-        validation_alias=AliasChoices("until_reassigned", "given_away"),
-        serialization_alias="given_away",
         description="Freeze the worker during a job and resume it once another worker has that job, so that its result is "
         "late. for_s is then the timeout of that wait.",
     )
@@ -108,7 +104,7 @@ class Slow(_Fault):
     share: float = Field(default=0.2, gt=0, lt=1, description="Fraction of the time that the role runs.")
 
 
-class Outage(_Fault):
+class OutageFault(_Fault):
     """The broker or a role is killed and stays down."""
 
     kind: Literal["outage"] = "outage"
@@ -200,8 +196,6 @@ class Truncate(_RawFault):
     kind: Literal["truncate"] = "truncate"
     replaced_after_s: float | None = Field(
         default=None,
-        validation_alias=AliasChoices("replaced_after_s", "mended_after_s"),
-        serialization_alias="mended_after_s",
         gt=0,
         le=MAX_DURATION_S,
         description="Delay until the complete raw replaces it [s of the night]; never if left out.",
@@ -229,8 +223,6 @@ class PayloadFault(_RawFault):
 
     kind: Literal["payload"] = "payload"
     behaviour: Literal["fail", "die", "hang", "leak", "slow"] = Field(
-        validation_alias=AliasChoices("behaviour", "does"),
-        serialization_alias="does",
         description="fail: raises an error; die: its process exits; hang: never returns; leak: leaks memory; slow: "
         "takes longer.",
     )
@@ -246,7 +238,7 @@ class PayloadFault(_RawFault):
 
 
 RawFault = Drop | Delay | Duplicate | Truncate | Corrupt
-ProcessFault = Kill | Freeze | Slow | Outage | S3Outage | PowerCut | FullDisk | ClockSkew
+ProcessFault = Kill | Freeze | Slow | OutageFault | S3Outage | PowerCut | FullDisk | ClockSkew
 Fault = Annotated[ProcessFault | RawFault | PayloadFault, Field(discriminator="kind")]
 _FAULT_ADAPTER: TypeAdapter[Fault] = TypeAdapter(Fault)
 KINDS = tuple(kind.model_fields["kind"].default for kind in get_args(ProcessFault | RawFault | PayloadFault))
@@ -274,15 +266,17 @@ class Await(FrozenModel):
 
 
 def parse_fault(fields: Mapping[str, Any]) -> Fault:
-    """Read a fault.
+    """Read a fault, from a file or a recording.
 
     Raises
     ------
     ConfigurationError
         Raised, naming the field, if it is not a valid fault.
     """
+    fields = dict(fields)
+    rename_former_keys(fields, "fault")
     try:
-        return _FAULT_ADAPTER.validate_python(dict(fields))
+        return _FAULT_ADAPTER.validate_python(fields)
     except ValidationError as error:
         first = error.errors(include_url=False)[0]
         # The error's location starts with the kind, but the message should name the field.

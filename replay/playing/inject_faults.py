@@ -10,7 +10,6 @@ from rapid.errors import ConfigurationError, StoreError
 from rapid.job_queue.client import JobQueue
 from rapid.system.supervisor import Supervisor
 from replay.playing import processes
-from replay.playing.board_events import Milestone, QueueEventFollower, QueueEventHistory
 from replay.playing.bucket_proxy import BucketProxy
 from replay.playing.faults import (
     AWAIT_KIND,
@@ -20,13 +19,14 @@ from replay.playing.faults import (
     Freeze,
     FullDisk,
     Kill,
-    Outage,
+    OutageFault,
     PowerCut,
     ProcessFault,
     S3Outage,
     Slow,
     parse_fault,
 )
+from replay.playing.queue_events import Milestone, QueueEventFollower, QueueEventHistory
 from replay.recording.events import FaultEvent
 
 START_TIMEOUT_S = 120.0
@@ -56,7 +56,7 @@ class FaultInjector:
     """
 
     supervisor: Supervisor
-    board: JobQueue
+    job_queue: JobQueue
     follower: QueueEventFollower
     bucket: BucketProxy | None = None
     timeout_s: float = START_TIMEOUT_S
@@ -90,7 +90,7 @@ class FaultInjector:
             Raised if the system has no such role, or no bucket.
         """
         if isinstance(fault, ClockSkew):
-            self.board.advance_clock(round(fault.by_s * 1000))
+            self.job_queue.advance_clock(round(fault.by_s * 1000))
         elif isinstance(fault, S3Outage):
             self._start_bucket_outage(fault)
         else:
@@ -103,7 +103,7 @@ class FaultInjector:
             end()
         self._fault_end_waiters.clear()
 
-    def _inject_into_process(self, fault: Kill | Freeze | Slow | Outage | PowerCut | FullDisk) -> None:
+    def _inject_into_process(self, fault: Kill | Freeze | Slow | OutageFault | PowerCut | FullDisk) -> None:
         name = VALKEY if isinstance(fault, PowerCut) else fault.target
         if isinstance(fault, Freeze) and fault.until_reassigned:
             self._freeze_until_reassigned(fault)
@@ -124,7 +124,7 @@ class FaultInjector:
                 self._join_at_finish(processes.slow_down(pid, share, for_s))
             case FullDisk(for_s=for_s):
                 self._join_at_finish(processes.fill_disk(pid, for_s))
-            case Outage(for_s=for_s) | PowerCut(for_s=for_s):
+            case OutageFault(for_s=for_s) | PowerCut(for_s=for_s):
                 self.supervisor.delay_restart(name, for_s)
                 processes.signal_process(pid, signal.SIGKILL)
                 self.supervisor.wait_for_end(name, pid, timeout_s=self.timeout_s)

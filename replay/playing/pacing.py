@@ -11,16 +11,16 @@ from collections.abc import Callable, Mapping
 from datetime import UTC, datetime
 from typing import Any
 
-from rapid.board.requests.models import RequestState
+from rapid.coordination.requests.models import RequestState
 from rapid.head.calibs.decide import SEQUENCE_TYPES
 from rapid.stores.results.schema import exposure_exclusion
 from rapid.stores.results.store import ResultsStore
 from replay.playing.calib_builds import BuildKey, CalibBuilds
-from replay.playing.player import Step, make_steps
+from replay.playing.player import NightStep, make_steps
 from replay.playing.recorded_decisions import NO_SHEDDING, OvertakenJobs, list_late_exclusions, plan_shedding
 from replay.playing.recorded_site import register_calib
 from replay.playing.targets import SystemTarget
-from replay.recording.events import CancelEvent, ControlEvent, ExclusionEvent, RequestEvent
+from replay.recording.events import CancelEvent, ControlEvent, RecordedExclusion, RequestEvent
 from replay.recording.input_models import NightInputs
 from replay.recording.learned_rows import write_rows
 from replay.recording.models import Recording
@@ -90,7 +90,7 @@ class Pacer:
         self._late_calibs = dict(self._inputs.late_calibs)
         self._build_points.update(self._late_calibs.values())
 
-    def before_step(self, step: Step) -> None:
+    def before_step(self, step: NightStep) -> None:
         """Wait and build as necessary, before a step is played."""
         is_between_exposures = all(n >= self._n_raws[exposure] for exposure, n in self._n_delivered.items())
         if is_between_exposures and not self._build_points.isdisjoint(self._n_delivered):
@@ -133,12 +133,12 @@ class Pacer:
     def _is_due(self, key: BuildKey) -> bool:
         return not self._is_recorded or self._build_after.get(key) in self._n_delivered
 
-    def _must_wait(self, step: Step) -> bool:
+    def _must_wait(self, step: NightStep) -> bool:
         open_requests = self._system.read_open_requests()
         for request_id, record in open_requests.items():
             if request_id in self._cancelled_requests and record.state is not RequestState.WAITING:
                 return False  # It would end before its cancellation.
-        return bool(open_requests) or isinstance(step.event, RequestEvent | ControlEvent | ExclusionEvent)
+        return bool(open_requests) or isinstance(step.event, RequestEvent | ControlEvent | RecordedExclusion)
 
     def _build(self, is_due: Callable[[BuildKey], bool]) -> None:
         late = [calib for calib in self._inputs.calibs if self._late_calibs.get(calib.calib_id) in self._n_delivered]

@@ -16,15 +16,15 @@ from pydantic import ValidationError
 from rapid.errors import RapidError
 from replay.playing.clock import ClockState, NightClock
 from replay.playing.targets import RawTarget, SystemTarget
-from replay.recording.delivered import Delivery, DeliveryLog
+from replay.recording.delivered import DeliveryLog, RawDelivery
 from replay.recording.events import (
     CancelEvent,
     ControlEvent,
-    ExclusionEvent,
     FaultEvent,
     NightEvent,
     NoteEvent,
     RawsEvent,
+    RecordedExclusion,
     RequestEvent,
     SidecarEvent,
     VisitCanceledEvent,
@@ -38,7 +38,7 @@ N_PREFETCHED = 24
 
 
 @dataclass(frozen=True)
-class Step:
+class NightStep:
     """One step of a night: a raw or another event.
 
     Attributes
@@ -67,7 +67,7 @@ def find_end_time(recording: Recording) -> float:
     return max((step.at_s for step in make_steps(recording.events)), default=0.0)
 
 
-def make_steps(events: Iterable[NightEvent], *, seed: int | None = None) -> list[Step]:
+def make_steps(events: Iterable[NightEvent], *, seed: int | None = None) -> list[NightStep]:
     """Return the steps of a night in order.
 
     Parameters
@@ -76,19 +76,19 @@ def make_steps(events: Iterable[NightEvent], *, seed: int | None = None) -> list
         Shuffle the raws of each exposure among the times at which they came.
     """
     rng = random.Random(seed)
-    steps: list[Step] = []
+    steps: list[NightStep] = []
     for event in events:
         if isinstance(event, NoteEvent):
             continue  # the system causes such events itself
         if not isinstance(event, RawsEvent):
-            steps.append(Step(event.at_s, event, getattr(event, "exposure", None)))
+            steps.append(NightStep(event.at_s, event, getattr(event, "exposure", None)))
             continue
         detectors = list(event.detectors)
         if seed is not None:
             rng.shuffle(detectors)
         for detector, after_ms in zip(detectors, event.after_ms, strict=True):
             steps.append(
-                Step(
+                NightStep(
                     round(event.at_s + after_ms / 1000, 3),
                     event,
                     event.exposure,
@@ -168,7 +168,7 @@ class Player:
         n_threads: int = 1,
         compress: bool = True,
         before_exposure: Callable[[int], None] = lambda _exposure: None,
-        before_step: Callable[[Step], None] = lambda _step: None,
+        before_step: Callable[[NightStep], None] = lambda _step: None,
         on_fault: Callable[[FaultEvent], None] = lambda _fault: None,
         on_step: Callable[[PlayProgress], None] = lambda _progress: None,
         restore_rate: bool = True,
@@ -286,13 +286,13 @@ class Player:
                 pending.append((next_index, pool.submit(self._render, self._steps[next_index])))
             next_index += 1
 
-    def _render(self, step: Step) -> RegeneratedRaw:
+    def _render(self, step: NightStep) -> RegeneratedRaw:
         if not hasattr(self._thread_local, "regenerator"):
             self._thread_local.regenerator = RawRegenerator(self._recording, compress=self._compress)
         raw: RegeneratedRaw = self._thread_local.regenerator.raw(step.exposure, step.detector, problem=step.problem)
         return raw
 
-    def _play_step(self, step: Step, pending: deque[tuple[int, Future[RegeneratedRaw]]]) -> None:
+    def _play_step(self, step: NightStep, pending: deque[tuple[int, Future[RegeneratedRaw]]]) -> None:
         event = step.event
         if step.detector:
             self._deliver(step, pending.popleft()[1].result())
@@ -320,7 +320,7 @@ class Player:
             system.announce(event)
         elif isinstance(event, VisitCanceledEvent):
             system.cancel_visit(event)
-        elif isinstance(event, ExclusionEvent):
+        elif isinstance(event, RecordedExclusion):
             system.exclude(event)
 
     def _begin_exposure(self, exposure: int) -> None:
@@ -328,11 +328,11 @@ class Player:
             self._begun_exposures.add(exposure)
             self._may_begin(exposure)
 
-    def _deliver(self, step: Step, raw: RegeneratedRaw) -> None:
+    def _deliver(self, step: NightStep, raw: RegeneratedRaw) -> None:
         exposure = step.exposure or 0
         self._begin_exposure(exposure)
         # Record the delivery before it happens, so that the checks know of every raw that the system can have seen.
-        delivery = Delivery.of(raw.key, raw.data, is_whole=raw.is_whole, sha256=raw.sha256)
+        delivery = RawDelivery.of(raw.key, raw.data, is_whole=raw.is_whole, sha256=raw.sha256)
         self.delivered.add(exposure, self._detectors_by_name[step.detector].id, delivery)
         if raw.key not in self._shared_files:
             self._target.put(raw.key, raw.data)

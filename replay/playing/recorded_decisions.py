@@ -3,7 +3,7 @@
 from collections.abc import Collection, Iterator, Mapping
 from typing import Any
 
-from rapid.board.control.models import SheddingPolicy
+from rapid.coordination.control.models import SheddingPolicy
 from rapid.definitions.exposure.models import ImageType
 from rapid.definitions.exposure.times import as_utc
 from rapid.definitions.pipeline.store import is_calib_build_pipeline
@@ -80,9 +80,9 @@ class OvertakenJobs:
     earlier exposures from the backlog, have had it already.
     """
 
-    def __init__(self, night: Recording, board: JobQueue, results: ResultsStore) -> None:
+    def __init__(self, night: Recording, job_queue: JobQueue, results: ResultsStore) -> None:
         self._camera = night.camera()
-        self._board = board
+        self._job_queue = job_queue
         self._results = results
         self._known_ids: set[str] = set()
 
@@ -101,7 +101,7 @@ class OvertakenJobs:
         has_requeued = False
         for table in with_progress(self._tables):
             if new and table.exposure in exposures and (raws := dict(self._list_raws(table, new))):
-                self._board.execute(
+                self._job_queue.execute(
                     redo, BatchKey(run=PROMPT, exposure_id=table.exposure, pipeline=table.pipeline), raws
                 )
                 has_requeued = True

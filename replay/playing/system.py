@@ -12,8 +12,8 @@ from pathlib import Path
 from typing import Any, Self
 
 from rapid.base.runtime.plugins import GATHER_STEPS, list_entry_points
-from rapid.board.control.store import ControlStore
-from rapid.board.requests.models import RequestRecord
+from rapid.coordination.control.store import ControlStore
+from rapid.coordination.requests.models import RequestRecord
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.duties import Duty
 from rapid.definitions.exposure.detector_files import extract_file_name
@@ -37,7 +37,6 @@ from replay.checking.invariants import (
 )
 from replay.checking.products import PLOT_TIMEOUT_S, Interruption
 from replay.checking.request_settings import find_ignored_settings
-from replay.playing.board_events import QueueEventFollower
 from replay.playing.bucket_proxy import make_bucket_proxy
 from replay.playing.calib_builds import CalibBuilds
 from replay.playing.clock import ClockState, NightClock
@@ -48,7 +47,8 @@ from replay.playing.faults import FullDisk, Kill, ProcessFault, apply_raw_faults
 from replay.playing.inject_faults import FaultInjector
 from replay.playing.machine_speed import measure_benchmark_s
 from replay.playing.pacing import Pacer, list_answered_requests
-from replay.playing.player import Player, PlayProgress, Step
+from replay.playing.player import NightStep, Player, PlayProgress
+from replay.playing.queue_events import QueueEventFollower
 from replay.playing.recorded_camera import camera_file, describe_unused_camera
 from replay.playing.recorded_decisions import OvertakenJobs, list_late_exclusions
 from replay.playing.recorded_site import check_installation, describe_unused_requirements, restore_site
@@ -232,11 +232,11 @@ class ReplaySystem:
             stack.callback(self.supervisor.stop)
             self.results = stack.enter_context(open_results(self.settings.results))
             self.products = DirectoryStore(Path(self.settings.products))
-            self.board = stack.enter_context(
+            self.job_queue = stack.enter_context(
                 JobQueue(self.supervisor.redis_url, self.camera.name, outage_s=MAX_BROKER_OUTAGE_S)
             )
-            self.board.load()
-            self.control = ControlStore(self.board.connection, self.camera, default_pipeline_registry())
+            self.job_queue.load_lua_functions()
+            self.control = ControlStore(self.job_queue.connection, self.camera, default_pipeline_registry())
             self.follower = QueueEventFollower(self.supervisor.redis_url, self.camera.name, on_event=self._note_event)
             self.follower.start()
             stack.callback(self.follower.stop)
@@ -284,7 +284,7 @@ class ReplaySystem:
         n_workers = self.options.n_workers or 1
 
         def is_up() -> bool:
-            status = self.board.status()
+            status = self.job_queue.status()
             # A registered worker may still be compiling its kernels. It is ready when it waits for jobs.
             return (
                 bool(status.leader) and sum(worker.state == IDLE_WORKER_STATE for worker in status.workers) >= n_workers
@@ -340,7 +340,7 @@ class ReplaySystem:
             delivered,
             self.results,
             self.products,
-            self.board,
+            self.job_queue,
             interruptions=self.interruptions,
             memory_s=self.settings.queue_retention_s,
         )
@@ -370,12 +370,12 @@ class ReplaySystem:
 
         def find_unfinished() -> Iterator[str]:
             # Work is looked for in the order in which it causes other work, so that none slips through.
-            if self.board.status().running:
+            if self.job_queue.status().running:
                 yield "jobs are running"  # This saves the slower checks.
             yield from state_checker.find_unfinished()
             yield from system_target.find_unfinished(answered)
             yield from find_pending_afterburners(
-                self.board, self.results, self.camera, default_pipeline_registry().pipelines
+                self.job_queue, self.results, self.camera, default_pipeline_registry().pipelines
             )
             yield from state_checker.find_unfinished()
             for marks in hasten_due_nights(self.results, self.camera.name):
@@ -416,7 +416,7 @@ class ReplaySystem:
     ) -> Recording:
         """Return the recording with the results of this system."""
         self._loop_times_s.append(measure_benchmark_s())
-        if len(self.history.redone) <= self.board.status().counters.get("results_replaced", 0):
+        if len(self.history.redone) <= self.job_queue.status().counters.get("results_replaced", 0):
             self.history.redone.clear()  # These jobs ran again on purpose, as after a late calib.
         tables, summaries = read_outcome(
             self.results, self.camera.name, delivered.raws, last_raw_s=delivered.last_raw_s
@@ -584,13 +584,13 @@ def replay_night(
         system.wait_until_up()
 
         system_target = SystemTarget(
-            system.camera, system.board, control=system.control, results=system.results, follows_speed=not is_paced
+            system.camera, system.job_queue, control=system.control, results=system.results, follows_speed=not is_paced
         )
 
         def wait_until_settled(waited_s: float = 0.0) -> bool:
             return system.wait_until_settled(player.delivered, system_target, waited_s=waited_s)
 
-        def before_step(step: Step) -> None:
+        def before_step(step: NightStep) -> None:
             with watch_progress(stall_s):
                 pacer.before_step(step)
             if system.has_stalled:
@@ -602,7 +602,7 @@ def replay_night(
             system_target,
             system.results,
             builds=system.builds,
-            overtaken=OvertakenJobs(night, system.board, system.results),
+            overtaken=OvertakenJobs(night, system.job_queue, system.results),
             wait_until_settled=wait_until_settled,
             waits_for_events=is_paced,
         )
@@ -616,7 +616,7 @@ def replay_night(
         )
         injector = FaultInjector(
             system.supervisor,
-            system.board,
+            system.job_queue,
             system.follower,
             bucket=system.bucket_proxy,
             condition_timeout_s=stall_s,

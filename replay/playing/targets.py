@@ -7,18 +7,18 @@ import contextlib
 import json
 import threading
 import time
-import urllib.request
 from collections.abc import Container, Iterator, Mapping
 from datetime import UTC, datetime
 from pathlib import Path
 from typing import Any, Protocol
 from urllib.parse import quote_plus
 
+from rapid.base.http.http_client import HttpClient
 from rapid.base.text.json_text import encode_json
-from rapid.board.control.store import ControlStore
-from rapid.board.next_visit import store as visits
-from rapid.board.requests.models import RequestRecord, RequestSpec, RequestState
-from rapid.board.requests.store import RequestQueue
+from rapid.coordination.control.store import ControlStore
+from rapid.coordination.next_visit import store as visits
+from rapid.coordination.requests.models import RequestRecord, RequestSpec, RequestState
+from rapid.coordination.requests.store import RequestQueue
 from rapid.definitions.camera.models import Camera
 from rapid.errors import ConfigurationError, NotFoundError, StoreError
 from rapid.job_queue.client import JobQueue
@@ -30,7 +30,7 @@ from rapid.stores.results.store import ResultsStore
 from replay.recording.events import (
     CancelEvent,
     ControlEvent,
-    ExclusionEvent,
+    RecordedExclusion,
     RequestEvent,
     VisitCanceledEvent,
     VisitEvent,
@@ -122,16 +122,11 @@ class BucketTarget:
         }
         if self._secret:
             record["opaqueData"] = self._secret
-        request = urllib.request.Request(  # noqa: S310 - the URL is the operator's
-            self._notify_url,
-            data=encode_json({"Records": [record]}),
-            headers={"Content-Type": "application/json"},
-        )
-        try:
-            with urllib.request.urlopen(request, timeout=NOTIFY_TIMEOUT_S) as response:  # noqa: S310
-                response.read()
-        except OSError as error:
-            raise StoreError(f"{self._notify_url} did not accept the notification: {error}") from error
+        client = HttpClient(connect_s=NOTIFY_TIMEOUT_S, read_s=NOTIFY_TIMEOUT_S)
+        body = encode_json({"Records": [record]})
+        response = client.post(self._notify_url, body, {"Content-Type": "application/json"})
+        if not response.is_ok:
+            raise StoreError(f"{self._notify_url} did not accept the notification: {response.description}")
 
 
 class SystemTarget:
@@ -148,7 +143,7 @@ class SystemTarget:
     def __init__(
         self,
         camera: Camera,
-        board: JobQueue,
+        job_queue: JobQueue,
         *,
         control: ControlStore | None = None,
         results: ResultsStore | None = None,
@@ -157,9 +152,9 @@ class SystemTarget:
         self._camera = camera
         self._follows_speed = follows_speed
         self._ended: dict[str, RequestRecord] = {}
-        self._board = board
+        self._job_queue = job_queue
         self._control = control
-        self._requests = RequestQueue(board.connection, camera.name)
+        self._requests = RequestQueue(job_queue.connection, camera.name)
         self._exclusions = ExclusionStore(results.engine) if results is not None else None
         self.tickets: dict[str, str] = {}
         """Ids of the replayed requests, keyed by the ids of the recorded ones."""
@@ -167,7 +162,7 @@ class SystemTarget:
     def set_rate(self, rate: float) -> None:
         """Let the system's clock run as fast as the night; 0 stops it."""
         if self._follows_speed:
-            self._board.set_clock_rate(rate)
+            self._job_queue.set_clock_rate(rate)
 
     def change_control(self, event: ControlEvent) -> None:
         """Change the control state."""
@@ -206,15 +201,15 @@ class SystemTarget:
     def announce(self, event: VisitEvent) -> None:
         """Announce an upcoming visit, with the lifetime that the recorded announcement had."""
         operation = visits.announce(
-            self._board.prefix, event.visit, validity_s=event.life_s, now_ms=self._board.now_ms()
+            self._job_queue.prefix, event.visit, validity_s=event.life_s, now_ms=self._job_queue.now_ms()
         )
-        self._board.connection.run(operation)
+        self._job_queue.connection.run(operation)
 
     def cancel_visit(self, event: VisitCanceledEvent) -> None:
         """Cancel an announcement."""
-        self._board.execute(visits.cancel, event.group)
+        self._job_queue.execute(visits.cancel, event.group)
 
-    def exclude(self, event: ExclusionEvent) -> None:
+    def exclude(self, event: RecordedExclusion) -> None:
         """Exclude a detector or an amplifier."""
         if self._exclusions is None:
             raise ConfigurationError("exclusions", "this target needs the results store to accept exclusions")

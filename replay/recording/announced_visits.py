@@ -6,8 +6,8 @@ The observatory's fan-out service announces each detector separately. Those of o
 from collections.abc import Iterable, Iterator
 from typing import NamedTuple
 
-from rapid.board.next_visit.models import NextVisit
-from rapid.board.next_visit.store import VisitUpdate
+from rapid.coordination.next_visit.models import NextVisit
+from rapid.coordination.next_visit.store import VisitUpdate
 from replay.playing.night_time import NightTime
 from replay.recording.events import VisitCanceledEvent, VisitEvent
 

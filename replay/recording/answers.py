@@ -4,8 +4,8 @@ from collections.abc import Iterator, Mapping
 from typing import Any
 
 from payloads.verdict.verdict import Verdict
-from rapid.board.requests.answers import ExposureAnswer
-from rapid.board.requests.models import RequestRecord, RequestState
+from rapid.coordination.requests.answers import ExposureAnswer
+from rapid.coordination.requests.models import RequestRecord, RequestState
 from rapid.stores.results.models import Scalar
 from rapid.stores.results.store import ResultsStore
 from replay.recording.models import RecordedVerdict

@@ -12,10 +12,11 @@ from rapid.definitions.exposure.ids import exposure_id_to_day_obs
 from rapid.definitions.exposure.ignored_folders import is_ignored_folder
 from rapid.definitions.exposure.models import ExposureInfo
 from rapid.errors import RapidError
-from rapid.outside.arrival.arrival_filter import parse_sidecar_name
 from rapid.outside.arrival.bucket import BucketSource
+from rapid.outside.arrival.copies import KeptRaws
 from rapid.outside.arrival.decide import FileKind, classify_file
 from rapid.outside.arrival.inspect_file import inspect_file
+from rapid.outside.arrival.messages import parse_sidecar_name
 from rapid.outside.arrival.models import Arrival, ExpectedSensors, RawArrived, RawQuarantined
 from rapid.outside.arrival.source import RawSource, get_raw_header, open_source
 from rapid.stores.products.s3 import client_for, is_s3_uri, parse_store_url
@@ -74,7 +75,7 @@ def list_raw_store(url: str, *, camera: Camera, day_obs: int | None = None) -> I
         for name in sorted(names):
             path = Path(folder) / name
             kind = classify_file(str(path), camera)
-            if kind is FileKind.OTHER or not _is_of_day(name, day_obs):
+            if kind in {FileKind.OTHER, FileKind.UNSUPPORTED} or not _is_of_day(name, day_obs):
                 continue
             snapshot = inspect_file(str(path), kind=kind, camera=camera)
             if snapshot is None:
@@ -93,7 +94,9 @@ def _list_bucket(url: str, camera: Camera, day_obs: int | None) -> Iterator[Reco
     location = parse_store_url(url)
     source = BucketSource(location, camera=camera)
     for listed_object in source.list_all():
-        if not _is_of_day(listed_object.key, day_obs):
+        if classify_file(listed_object.key, camera) is FileKind.UNSUPPORTED or not _is_of_day(
+            listed_object.key, day_obs
+        ):
             continue
         inspection = source.inspect(listed_object)
         object_metadata = client_for(location).head_object(Bucket=location.bucket, Key=listed_object.key)
@@ -110,9 +113,11 @@ async def follow_arrivals(url: str, *, camera: Camera, day_obs: int | None = Non
     """Yield the files of a raw store and then new arrivals, from the same source as the head."""
     source = open_source(url, camera=camera)
     arrivals: Any = source.arrivals()
+    kept_raws = KeptRaws()
     try:
-        async for arrival in arrivals:
-            for recorded_arrival in describe_arrival(arrival, source):
+        async for reported in arrivals:
+            entries = (entry for arrival in kept_raws.admit(reported) for entry in describe_arrival(arrival, source))
+            for recorded_arrival in entries:
                 if day_obs is None or exposure_id_to_day_obs(recorded_arrival.exposure) == day_obs:
                     yield recorded_arrival
     finally:

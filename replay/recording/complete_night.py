@@ -5,7 +5,7 @@ from dataclasses import replace
 from functools import partial
 from pathlib import Path
 
-from rapid.board.requests.models import PROMPT
+from rapid.coordination.requests.models import PROMPT
 from rapid.definitions.camera.store import portable_definition
 from rapid.definitions.pipeline.store import default_pipeline_registry, is_calib_build_pipeline
 from rapid.head.calibs.planner import BuildPlanner

@@ -8,7 +8,7 @@ from rapid.definitions.exposure.detector_files import split_uri
 
 
 @dataclass(frozen=True)
-class Delivery:
+class RawDelivery:
     """The last delivery of a raw.
 
     Attributes
@@ -27,7 +27,7 @@ class Delivery:
     at_s: float = 0.0
 
     @classmethod
-    def of(cls, key: str, data: bytes, *, is_whole: bool = True, sha256: str = "") -> "Delivery":
+    def of(cls, key: str, data: bytes, *, is_whole: bool = True, sha256: str = "") -> "RawDelivery":
         """Describe a raw that is delivered now. Its checksum is that of the data, unless one is given."""
         return cls(key, sha256 or sha256_hex(data), is_whole, datetime.now(UTC).timestamp())
 
@@ -36,7 +36,7 @@ class Delivery:
 class DeliveryLog:
     """All deliveries so far, by exposure and detector. The counters count the irregular deliveries of each kind."""
 
-    raws: dict[int, dict[int, Delivery]] = field(default_factory=dict)
+    raws: dict[int, dict[int, RawDelivery]] = field(default_factory=dict)
     damaged_keys: set[str] = field(default_factory=set)
     n_duplicates: int = 0
     n_late: int = 0
@@ -46,7 +46,7 @@ class DeliveryLog:
     n_replaced: int = 0
     n_unreadable: int = 0
 
-    def add(self, exposure: int, detector: int, delivery: Delivery) -> None:
+    def add(self, exposure: int, detector: int, delivery: RawDelivery) -> None:
         """Record a delivery; it replaces an earlier one of the same raw."""
         raws = self.raws.setdefault(exposure, {})
         self.n_duplicates += detector in raws

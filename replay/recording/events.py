@@ -7,7 +7,7 @@ from typing import Annotated, Any, Literal
 
 from pydantic import AwareDatetime, Field, TypeAdapter, model_validator
 
-from rapid.board.next_visit.models import LATE_ARRIVAL_MARGIN_S, MAX_VALIDITY_S, NextVisit
+from rapid.coordination.next_visit.models import LATE_ARRIVAL_MARGIN_S, MAX_VALIDITY_S, NextVisit
 from rapid.documents import FrozenModel
 from rapid.stores.results.models import Scalar
 
@@ -92,7 +92,7 @@ class VisitCanceledEvent(_Event):
     group: str = Field(min_length=1, max_length=200)
 
 
-class ExclusionEvent(_Event):
+class RecordedExclusion(_Event):
     """A detector, or one of its amplifiers, was excluded."""
 
     kind: Literal["exclusion"] = "exclusion"
@@ -128,7 +128,7 @@ NightEvent = Annotated[
     | CancelEvent
     | VisitEvent
     | VisitCanceledEvent
-    | ExclusionEvent
+    | RecordedExclusion
     | NoteEvent
     | FaultEvent,
     Field(discriminator="kind"),

@@ -44,10 +44,10 @@ from replay.recording.models import (
     Manifest,
     NightOutcome,
     OutputTable,
-    Picture,
     RecordedSummary,
     Recording,
     ResultTable,
+    Thumbnail,
 )
 from replay.simulated.headers import NightHeaders
 from replay.simulated.plan import PlannedExposure
@@ -229,7 +229,7 @@ def read_recording(path: Path, *, archives: Iterable[Path] = ()) -> Recording:
             source=path,
             inputs=_parse_document(files, "inputs.json", NightInputs),
             outcome=_parse_document(files, "outcome.json", NightOutcome),
-            pictures=list(_parse_lines(files, "pictures.jsonl", Picture.model_validate_json)),
+            pictures=list(_parse_lines(files, "pictures.jsonl", Thumbnail.model_validate_json)),
             outputs=list(_parse_lines(files, "outputs.jsonl", OutputTable.model_validate_json)),
             archives=tuple(archives),
         )

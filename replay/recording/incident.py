@@ -14,8 +14,8 @@ import yaml
 
 from rapid.base.runtime.mappings import drop_keys
 from rapid.base.text.plurals import pluralize
-from rapid.board.requests.archive import RequestArchive
-from rapid.board.requests.models import PROMPT, RequestRecord
+from rapid.coordination.requests.archive import RequestArchive
+from rapid.coordination.requests.models import PROMPT, RequestRecord
 from rapid.definitions.calib_kinds import CALIB_KINDS
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.ids import exposure_id_to_day_obs
@@ -37,10 +37,10 @@ from replay.recording.models import (
     Incident,
     NightSystem,
     RecordedSummary,
+    RecordedWait,
     Recording,
     ResultTable,
     SlowJob,
-    Wait,
 )
 from replay.recording.queueing import (
     ExposureInterval,
@@ -196,7 +196,7 @@ def _select_arrivals(
 
 def _measure_wait(
     exposure: int, camera: Camera, results: ResultsStore, arrivals: Iterable[RecordedArrival]
-) -> Wait | None:
+) -> RecordedWait | None:
     """Return the duration of an exposure and the exposures that delayed it; None without a delay."""
     arrival_times_s: dict[int, list[float]] = {}
     for arrival in arrivals:
@@ -223,7 +223,9 @@ def _measure_wait(
     took_s, alone_s = spans[exposure].took_s, estimate_unqueued_s(jobs[exposure], n_workers)
     if not delaying_exposures or not was_delayed(took_s, alone_s):
         return None
-    return Wait(took_s=round(took_s, 3), alone_s=round(alone_s, 3), n_workers=n_workers, others=delaying_exposures)
+    return RecordedWait(
+        took_s=round(took_s, 3), alone_s=round(alone_s, 3), n_workers=n_workers, others=delaying_exposures
+    )
 
 
 def _list_job_intervals(job_results: Iterable[DetectorResult]) -> list[JobInterval]:
@@ -235,7 +237,9 @@ def _list_job_intervals(job_results: Iterable[DetectorResult]) -> list[JobInterv
     return runs
 
 
-def measure_replayed_wait(recorded: Wait, job_results: Iterable[DetectorResult], last_raw_s: float) -> Wait:
+def measure_replayed_wait(
+    recorded: RecordedWait, job_results: Iterable[DetectorResult], last_raw_s: float
+) -> RecordedWait:
     """Return the recorded wait, updated with the exposure's duration in a replay."""
     runs = _list_job_intervals(job_results)
     took_s = max((run.end_s for run in runs), default=last_raw_s) - last_raw_s

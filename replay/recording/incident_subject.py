@@ -3,7 +3,7 @@
 import re
 from dataclasses import dataclass
 
-from rapid.board.requests.models import PROMPT
+from rapid.coordination.requests.models import PROMPT
 from rapid.definitions.pipeline.models import base_pipeline_name
 from rapid.definitions.pipeline.store import is_calib_build_pipeline
 from rapid.errors import ConfigurationError

@@ -2,10 +2,12 @@
 
 from typing import Annotated, Any, Literal
 
-from pydantic import AfterValidator, Field
+from pydantic import AfterValidator, BeforeValidator, Field
 
 from rapid.base.runtime.iterables import drop_repeats
+from rapid.base.text.former_keys import rename_former_keys
 from rapid.documents import FrozenModel
+from rapid.stores.results.migrations.calibs import convert_calib
 from rapid.stores.results.models import CalibRecord
 
 FOLDER_PLACEHOLDER = "{replay}"
@@ -20,6 +22,12 @@ ValueSetting = Literal["max_fwhm_arcsec", "tolerances", "build_calibs", "wavefro
 """The other settings on which results depend. None is a path, an address or a secret."""
 
 
+def rename_former_settings(settings: dict[str, Any]) -> dict[str, Any]:
+    """Return the settings of a recording under their current names."""
+    rename_former_keys(settings, "settings")
+    return settings
+
+
 def _check_relative(path: str) -> str:
     if "\0" in path or not {"", ".", ".."}.isdisjoint(path.split("/")):
         raise ValueError("must be a path within the replay's folder")
@@ -27,6 +35,11 @@ def _check_relative(path: str) -> str:
 
 
 RelativePath = Annotated[str, AfterValidator(_check_relative)]
+
+RecordedCalib = Annotated[
+    CalibRecord, BeforeValidator(lambda calib: convert_calib(calib) if isinstance(calib, dict) else calib)
+]
+"""A calib in the form of any release, because recordings are never migrated."""
 
 
 class InputFile(FrozenModel):
@@ -40,7 +53,7 @@ class InputFile(FrozenModel):
     origin: str = Field(default="", description="Its path when it was recorded; empty if it was not a local file.")
 
 
-class RawFile(FrozenModel):
+class RecordedFile(FrozenModel):
     """The file that has a raw."""
 
     file: InputFile
@@ -60,12 +73,12 @@ class RecordedBuild(FrozenModel):
 class NightInputs(FrozenModel):
     """The state of the recorded site."""
 
-    values: dict[ValueSetting, Any] = Field(default_factory=dict)
+    values: Annotated[dict[ValueSetting, Any], AfterValidator(rename_former_settings)] = Field(default_factory=dict)
     paths: dict[FileSetting, RelativePath] = Field(default_factory=dict, description="Paths in the replay's folder.")
     pipelines: str = Field(default="", description="The site's own pipelines and rules, as YAML.")
     files: list[InputFile] = Field(default_factory=list)
-    raws: dict[int, dict[str, RawFile]] = Field(default_factory=dict, description="By exposure and detector name.")
-    calibs: list[CalibRecord] = Field(default_factory=list, description="The calibs that the night does not build.")
+    raws: dict[int, dict[str, RecordedFile]] = Field(default_factory=dict, description="By exposure and detector name.")
+    calibs: list[RecordedCalib] = Field(default_factory=list, description="The calibs that the night does not build.")
     late_calibs: dict[str, int] = Field(
         default_factory=dict, description="The ids of those that came late, each with the last exposure before it."
     )

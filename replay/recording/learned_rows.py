@@ -6,7 +6,8 @@ from typing import Any
 
 import sqlalchemy as sa
 
-from payloads.verdict.features.models import CATALOGUE_SYSTEM
+from payloads.verdict.features.depth import measure_depth_mmag
+from payloads.verdict.features.models import CATALOGUE_SYSTEM, Features
 from rapid.definitions.exposure.times import as_utc
 from rapid.errors import ConfigurationError
 from rapid.gather.plot_messages import PLOTS_DURATION_KEY
@@ -105,6 +106,8 @@ def write_rows(results: ResultsStore, rows: Rows) -> None:
 
 def _parse_row(table: sa.Table, row: Mapping[str, Any]) -> dict[str, Any]:
     values = {name: value for name, value in row.items() if name in table.c and value is not None}
+    if table is exposure_features:  # A recording of an earlier release does not have it.
+        values["depth_mmag"] = measure_depth_mmag(Features.model_validate(row.get("document")))
     for name, value in values.items():
         if isinstance(table.c[name].type, sa.DateTime):
             values[name] = datetime.fromisoformat(str(value))

@@ -6,7 +6,7 @@ from collections.abc import Callable
 from datetime import UTC, datetime
 
 from rapid.base.runtime.tasks import background_tasks, run_until_first_ends
-from rapid.board.next_visit import store as visits
+from rapid.coordination.next_visit import store as visits
 from rapid.definitions.camera.models import Camera
 from rapid.errors import StoreError
 from rapid.job_queue.client import AsyncJobQueue
@@ -24,7 +24,7 @@ class LiveRecorder:
     ----------
     raws
         Directory or bucket, as for the head.
-    board
+    job_queue
         The system's job queue; None to record without its events.
     day_obs
         Record only this night; all if None.
@@ -38,7 +38,7 @@ class LiveRecorder:
         self,
         camera: Camera,
         raws: str,
-        board: AsyncJobQueue | None,
+        job_queue: AsyncJobQueue | None,
         *,
         day_obs: int | None = None,
         idle_s: float = 0.0,
@@ -47,7 +47,7 @@ class LiveRecorder:
         self.notes = CollectedNight()
         self._camera = camera
         self._raws = raws
-        self._board = board
+        self._job_queue = job_queue
         self._day_obs = day_obs
         self._idle_s = idle_s
         self._on_arrival = on_arrival
@@ -62,7 +62,9 @@ class LiveRecorder:
             Raised if the raws cannot be followed.
         """
         followers = (
-            [] if self._board is None else [self._follow_job_queue(self._board), self._follow_visits(self._board)]
+            []
+            if self._job_queue is None
+            else [self._follow_job_queue(self._job_queue), self._follow_visits(self._job_queue)]
         )
         async with background_tasks(*followers):
             await run_until_first_ends(
@@ -86,23 +88,23 @@ class LiveRecorder:
             except TimeoutError:
                 return
 
-    async def _follow_visits(self, board: AsyncJobQueue) -> None:
+    async def _follow_visits(self, job_queue: AsyncJobQueue) -> None:
         last_id = "0-0"
         while True:
             with contextlib.suppress(StoreError):
-                entries = await board.execute(visits.follow, last_id, timeout_s=EVENTS_TIMEOUT_S)
+                entries = await job_queue.execute(visits.follow, last_id, timeout_s=EVENTS_TIMEOUT_S)
                 if entries:
                     last_id = entries[-1].entry_id
                     self.notes.visits += read_announcements(entries)
 
-    async def _follow_job_queue(self, board: AsyncJobQueue) -> None:
+    async def _follow_job_queue(self, job_queue: AsyncJobQueue) -> None:
         last_id = "0"
         while True:
             with contextlib.suppress(StoreError):  # the broker may return after an outage, and it keeps its events
                 if last_id == "0":
-                    time = await board.time()
+                    time = await job_queue.time()
                     self.notes.times.add(datetime.now(UTC).timestamp() * 1000, time.now_ms)
-                events = await board.events(last_id, timeout_s=EVENTS_TIMEOUT_S)
+                events = await job_queue.events(last_id, timeout_s=EVENTS_TIMEOUT_S)
                 if events:
                     last_id = events[-1].event_id
                     self.notes.add_events(events)

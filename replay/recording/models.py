@@ -6,18 +6,18 @@ from datetime import datetime
 from enum import StrEnum
 from operator import not_
 from pathlib import Path
-from typing import Any, Literal
+from typing import Annotated, Any, Literal
 
-from pydantic import AwareDatetime, Field, field_validator, model_validator
+from pydantic import AfterValidator, AwareDatetime, Field, field_validator, model_validator
 
 from payloads.verdict.verdict import Cause, Verdict
 from rapid.definitions.camera.models import Camera
-from rapid.definitions.exposure.calib_trials import REFUSED_METRIC, CalibTrials
+from rapid.definitions.exposure.calib_trials import REFUSED_METRIC, parse_refusals
 from rapid.definitions.exposure.times import as_utc
 from rapid.documents import FrozenModel
 from rapid.stores.results.models import Scalar
 from replay.recording.events import FaultEvent, NightEvent, RawsEvent
-from replay.recording.input_models import NightInputs
+from replay.recording.input_models import NightInputs, rename_former_settings
 from replay.simulated.headers import NightHeaders
 from replay.simulated.plan import PlannedExposure
 
@@ -25,6 +25,8 @@ FORMAT: Literal["rapid-recording"] = "rapid-recording"
 VERSION = 4
 MAX_WORKERS = 64
 """Maximum number of workers in a system that a replay starts, because they all run on one machine."""
+
+RecordedSettings = Annotated[dict[str, Any], AfterValidator(rename_former_settings)]
 
 
 class PixelKind(StrEnum):
@@ -65,7 +67,7 @@ class NightSystem(FrozenModel):
     n_heads: int = Field(default=1, ge=1, le=4)
     n_gathers: int = Field(default=1, ge=1, le=4)
     max_open: int = Field(default=3, ge=1, description="Maximum number of exposures in progress at unlimited speed.")
-    settings: dict[str, Any] = Field(default_factory=dict, description="Role settings other than the defaults.")
+    settings: RecordedSettings = Field(default_factory=dict, description="Role settings other than the defaults.")
     pipelines: str = Field(default="", description="Pipelines defined for this night, as YAML.")
 
     @field_validator("settings")
@@ -89,7 +91,7 @@ class SlowJob(FrozenModel):
     step_s: float = 0.0
 
 
-class Wait(FrozenModel):
+class RecordedWait(FrozenModel):
     """The duration of an exposure, and the exposures that delayed it."""
 
     took_s: float = Field(description="From its last raw to the end of its last job [s].")
@@ -111,7 +113,9 @@ class Incident(FrozenModel):
         default_factory=dict, description="Durations by name: first to last summary, and the median job [s]."
     )
     slowest: list[SlowJob] = Field(default_factory=list, description="The jobs that took longest, longest first.")
-    wait: Wait | None = Field(default=None, description="Set if an exposure took much longer than its own jobs.")
+    wait: RecordedWait | None = Field(
+        default=None, description="Set if an exposure took much longer than its own jobs."
+    )
 
 
 PLAYED = "played"
@@ -140,7 +144,7 @@ class Manifest(FrozenModel):
     software_version: str = ""
     system: NightSystem = NightSystem()
     incident: Incident | None = None
-    settings: dict[str, Any] = Field(default_factory=dict, description="Role settings of the recorded system.")
+    settings: RecordedSettings = Field(default_factory=dict, description="Role settings of the recorded system.")
     header_order: tuple[str, ...] = ()
     loop_s: float | None = Field(
         default=None, gt=0, description="Duration of the speed benchmark on the machine that made the results [s]."
@@ -190,8 +194,7 @@ class ResultTable(FrozenModel):
         for detector, applied in zip(self.detectors, self.details.get(APPLIED_CALIBS, ()), strict=False):
             tried[detector] = set(str(applied or "").split())
         for detector, refused in zip(tried, self.metrics.get(REFUSED_METRIC, ()), strict=False):
-            trials = CalibTrials.from_earlier_result({REFUSED_METRIC: refused})
-            tried[detector].update(map(drop_calib_version, trials.refused))
+            tried[detector].update(map(drop_calib_version, parse_refusals(refused)))
         for detector, others in zip(tried, self.details.get(TRIED_CALIBS, ()), strict=False):
             tried[detector].update(str(others or "").split())
         return tried
@@ -319,7 +322,7 @@ class OutputTable(FrozenModel):
         }
 
 
-class Picture(FrozenModel):
+class Thumbnail(FrozenModel):
     """A small picture of an exposure, for the report of a comparison."""
 
     exposure: int
@@ -342,7 +345,7 @@ class Recording:
     """None for a simulated night, and for a recording in an earlier format."""
     outcome: NightOutcome | None = None
     """None if the results are only metrics, as in the earlier formats."""
-    pictures: list[Picture] = field(default_factory=list)
+    pictures: list[Thumbnail] = field(default_factory=list)
     archives: tuple[Path, ...] = ()
     """Folders in which to look for the files that it names by their checksums."""
     outputs: list[OutputTable] = field(default_factory=list)

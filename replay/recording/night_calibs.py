@@ -7,7 +7,7 @@ from datetime import UTC, datetime, timedelta
 from functools import cached_property
 from itertools import chain
 
-from rapid.board.requests.models import PROMPT
+from rapid.coordination.requests.models import PROMPT
 from rapid.definitions.exposure.ids import exposure_id_to_day_obs
 from rapid.definitions.exposure.times import as_utc
 from rapid.definitions.pipeline.store import name_built_calib

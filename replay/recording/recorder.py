@@ -13,9 +13,9 @@ from typing import Any
 from pydantic import ValidationError
 
 from rapid.base.runtime.iterables import group_by
-from rapid.board.control.models import ControlState
-from rapid.board.requests.archive import RequestArchive
-from rapid.board.requests.models import RequestState
+from rapid.coordination.control.models import ControlState
+from rapid.coordination.requests.archive import RequestArchive
+from rapid.coordination.requests.models import RequestState
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.fits_cards import CardValue
 from rapid.definitions.exposure.ids import exposure_id_to_day_obs
@@ -35,10 +35,10 @@ from replay.recording.arrivals import RecordedArrival, RecordedRaw, RecordedSide
 from replay.recording.events import (
     CancelEvent,
     ControlEvent,
-    ExclusionEvent,
     NightEvent,
     NoteEvent,
     RawsEvent,
+    RecordedExclusion,
     RequestEvent,
     SidecarEvent,
 )
@@ -47,7 +47,7 @@ from replay.recording.kept_pixels import pack_pixels_for_recording
 from replay.recording.models import Manifest, PixelKind, RecordedSummary, Recording
 from replay.recording.outcome import read_outcome
 from replay.recording.regenerate import plan_exposure_from_header
-from replay.simulated.headers import NightHeaders, RawMetadata
+from replay.simulated.headers import NightHeaders, SimulatedHeader
 from replay.simulated.night import read_truth
 from replay.simulated.plan import PlannedExposure
 
@@ -168,7 +168,7 @@ class Recorder:
         events.sort(key=lambda event: event.at_s)  # What was set before the night stays ahead of its first raw.
         truths, seed = read_truth(truth) if truth is not None else ({}, None)
         headers = NightHeaders.from_raws(
-            RawMetadata(raw.exposure, raw.info.obs_id, raw.detector, _select_scalar_values(raw.header))
+            SimulatedHeader(raw.exposure, raw.info.obs_id, raw.detector, _select_scalar_values(raw.header))
             for raw in collected.raws
             if raw.info
         )
@@ -232,9 +232,9 @@ class Recorder:
                 if at_s is not None and summary.gathered_at is not None:
                     yield at_s, summary.gathered_at.timestamp()
 
-    def _to_night_seconds(self, board_ms: float, begin_s: float) -> float:
+    def _to_night_seconds(self, server_ms: float, begin_s: float) -> float:
         """Convert a time of the queue's clock to seconds since the night's first event, at least 0."""
-        return round(max(board_ms / 1000 - begin_s, 0.0), 3)
+        return round(max(server_ms / 1000 - begin_s, 0.0), 3)
 
     def _make_arrival_events(self, collected: CollectedNight, begin_s: float) -> Iterator[NightEvent]:
         to_queue_time_s = collected.times.to_queue_time_s
@@ -318,7 +318,7 @@ class Recorder:
                 created_s = first_s
             if exclusion.is_undone or is_over or created_s > last_s:
                 continue
-            yield ExclusionEvent(
+            yield RecordedExclusion(
                 at_s=self._to_night_seconds(times.to_queue_time_s(created_s) * 1000, times.to_queue_time_s(first_s)),
                 detector=exclusion.detector_name,
                 amp=exclusion.amp or "",

@@ -15,7 +15,7 @@ from rapid.alerts.past import try_rules
 from rapid.alerts.rules import SystemValue
 from rapid.base.runtime.iterables import group_by
 from rapid.base.text.json_text import encode_json
-from rapid.board.requests.models import PROMPT
+from rapid.coordination.requests.models import PROMPT
 from rapid.definitions.camera.models import Camera
 from rapid.errors import NotFoundError
 from rapid.head.calibs.decide import SEQUENCE_TYPES

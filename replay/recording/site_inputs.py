@@ -30,7 +30,14 @@ from rapid.stores.results.models import CalibRecord, ExposureSummary
 from rapid.stores.results.store import ResultsStore
 from rapid.system.settings import RoleSettings
 from replay.recording.arrivals import RecordedRaw
-from replay.recording.input_models import FOLDER_PLACEHOLDER, FileSetting, InputFile, NightInputs, RawFile, ValueSetting
+from replay.recording.input_models import (
+    FOLDER_PLACEHOLDER,
+    FileSetting,
+    InputFile,
+    NightInputs,
+    RecordedFile,
+    ValueSetting,
+)
 from replay.recording.learned_rows import has_input_after, read_rows
 from replay.recording.night_calibs import END_OF_TIME, NightCalibs
 
@@ -88,16 +95,16 @@ class SiteInputs:
             not_recorded=self._not_recorded,
         )
 
-    def collect_raws(self) -> dict[int, dict[str, RawFile]]:
+    def collect_raws(self) -> dict[int, dict[str, RecordedFile]]:
         """Return the files of the raws. They keep their names and folders, from which the type of image may be read."""
         files: dict[str, InputFile] = {}
-        raws: dict[int, dict[str, RawFile]] = {}
+        raws: dict[int, dict[str, RecordedFile]] = {}
         for raw in self._raws:
             location = split_uri(raw.uri)[0]
             if location not in files:
                 files[location] = self._describe_raw_file(location)
             raw_sha256 = sha256_hex(read_raw(raw.uri))
-            raws.setdefault(raw.exposure, {})[raw.detector] = RawFile(file=files[location], raw_sha256=raw_sha256)
+            raws.setdefault(raw.exposure, {})[raw.detector] = RecordedFile(file=files[location], raw_sha256=raw_sha256)
         return raws
 
     def read(self, file: InputFile) -> bytes:

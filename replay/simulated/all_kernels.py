@@ -13,8 +13,8 @@ from payloads.isr.readout import read_stored
 from payloads.quality.kernels import average_in_fours
 from payloads.quality.sky import measure_sky
 from payloads.raw import rice
+from payloads.raw.pixels import StoredCounts
 from payloads.raw.seams import find_seam
-from payloads.raw.segments import StoredCounts
 from payloads.trend import kernels as trend_kernels
 from payloads.verdict import star_moments
 from rapid.definitions.camera.store import load_camera

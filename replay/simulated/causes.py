@@ -85,7 +85,7 @@ class InjectedCauses(FiniteFrozenModel):
     noise_factor: float = Field(
         default=8.0, ge=1, description="Read noise of noisy amps, as a multiple of the normal one."
     )
-    # These are stored only if they are set, so that earlier releases can read the recordings without them.
+    # These are stored only if they are set.
     tail: Tail | None = Field(default=None, exclude_if=not_)
     hexapod_jump: HexapodJump | None = Field(default=None, exclude_if=not_)
     rotation_deg: float = Field(

@@ -29,7 +29,7 @@ Name = TypeVar("Name", bound=Hashable)
 
 
 @dataclass(frozen=True)
-class RawMetadata:
+class SimulatedHeader:
     """The header of one raw."""
 
     exposure: int
@@ -57,7 +57,7 @@ class NightHeaders:
     raws: dict[tuple[int, str], HeaderValues] = field(default_factory=dict)
 
     @classmethod
-    def from_raws(cls, raws: Iterable[RawMetadata]) -> "NightHeaders":
+    def from_raws(cls, raws: Iterable[SimulatedHeader]) -> "NightHeaders":
         """Collect the headers of a night, storing each key at the most general level at which it is constant."""
         all_raws = list(raws)
         order: dict[str, None] = {}
@@ -71,7 +71,7 @@ class NightHeaders:
             headers._store_key(key, all_raws, [cards.get(key, _ABSENT) for cards in templated])
         return headers
 
-    def _store_key(self, key: str, raws: list[RawMetadata], values: "list[CardValue | _Absent]") -> None:
+    def _store_key(self, key: str, raws: list[SimulatedHeader], values: "list[CardValue | _Absent]") -> None:
         """Store a key at the most general level at which its value is constant."""
         first = values[0]
         if not isinstance(first, _Absent) and all(_is_same_card(value, first) for value in values):
@@ -195,7 +195,7 @@ def _group_values(
     return by_name
 
 
-def _insert_placeholders(raw: RawMetadata, value: CardValue) -> CardValue:
+def _insert_placeholders(raw: SimulatedHeader, value: CardValue) -> CardValue:
     if not isinstance(value, str):
         return value
     text = value.encode("ascii", "replace").decode().rstrip()  # FITS ignores blanks at the end

@@ -172,7 +172,7 @@ def fit_costs(
     measured = costs.model_copy(update={"core_s": median, "spread": spread, "source": source})
     measured = measured.model_copy(update={"common": _measure_exposure_scatter(jobs, exposures)})
     service = [job["worker_s"] for job in jobs if job.get("worker_s", 0.0) > 0]
-    # Results of older versions only have the pipeline's own time.
+    # Some stored results only have the pipeline's own time.
     service = service or [job["total_s"] for job in jobs if job.get("total_s", 0.0) > 0]
     if service:
         mean = float(np.mean(service))

@@ -88,6 +88,7 @@ class PlannedExposure(FiniteFrozenModel):
     # Left out when absent, so that recordings without an ordinary sky keep their format.
     scene: Scene | None = Field(default=None, exclude_if=lambda scene: scene is None)
     has_real_sensors: bool = Field(default=False, exclude_if=lambda is_real: not is_real)
+    has_colour_filters: bool = Field(default=False, exclude_if=not_)
     as_built: AsBuilt | None = Field(default=None, exclude_if=lambda state: state is None)
     reason: str | None = Field(default=None, exclude_if=not_)
     program: str | None = Field(default=None, exclude_if=not_)
@@ -152,6 +153,12 @@ class NightPlan(FiniteFrozenModel):
         default=False,
         exclude_if=lambda is_real: not is_real,
         description="Add what healthy CCDs have: round particle hits, hot columns, dim edges and a drifting bias.",
+    )
+    with_colour_filters: bool = Field(
+        default=False,
+        exclude_if=not_,
+        description="Give the sensor the filters RGGB, and give colours to the stars, the sky and the flats. "
+        "Only `header_cards` writes BAYERPAT.",
     )
     with_catalogue: bool = Field(default=False, description="Write the stars as a reference catalogue.")
     with_telemetry: bool = Field(default=False, description="Write the telemetry of the Simonyi Survey Telescope.")
@@ -237,7 +244,7 @@ class NightPlan(FiniteFrozenModel):
                         filter_to_band(block.physical_filter), values["elevation_deg"], block.seeing_arcsec
                     )
                 if values.get("sees_sky"):
-                    # Reuse the stars of a field. Stars have no colours here, so each filter gets a different set of stars.
+                    # Reuse the stars of a field. Stars have no spectra here, so each filter gets a different set of stars.
                     field_key = values["ra_deg"], values["dec_deg"], values["physical_filter"], values["object_name"]
                     values["field_seed"] = seed_by_field.setdefault(field_key, values["field_seed"])
                     night_fraction, sky_index = sky_index / max(n_sky - 1, 1), sky_index + 1
@@ -254,6 +261,7 @@ class NightPlan(FiniteFrozenModel):
                         if isinstance(block, ScienceBlock) and block.target:
                             values["scene"] = _make_scene(block.target, values, camera)
                 values["has_real_sensors"] = self.with_real_sensors
+                values["has_colour_filters"] = self.with_colour_filters
                 if telescope is not None:
                     band = filter_to_band(values["physical_filter"])
                     values["as_built"] = (

@@ -8,7 +8,7 @@ from rapid.definitions.camera.store import load_camera, portable_definition
 from rapid.definitions.exposure.times import tai_minus_utc
 from replay.recording.events import NightEvent, RawsEvent, SidecarEvent
 from replay.recording.models import Manifest, Recording
-from replay.simulated.headers import NightHeaders, RawMetadata
+from replay.simulated.headers import NightHeaders, SimulatedHeader
 from replay.simulated.night import primary_header
 from replay.simulated.plan import HeaderValue, NightPlan, PlannedExposure
 
@@ -70,12 +70,12 @@ def arrival_events(exposure: PlannedExposure, camera: Camera, epoch: datetime) -
 
 def make_headers(
     exposures: Iterable[PlannedExposure], camera: Camera, cards: Mapping[str, HeaderValue] | None = None
-) -> Iterator[RawMetadata]:
+) -> Iterator[SimulatedHeader]:
     """Yield the header of every raw of the exposures."""
     for exposure in exposures:
         for detector_id in exposure.detectors:
             detector = camera.by_id[detector_id]
-            yield RawMetadata(
+            yield SimulatedHeader(
                 exposure.exposure_id,
                 exposure.obs_id,
                 detector.name,

@@ -7,7 +7,7 @@ from pathlib import Path
 import numpy as np
 
 from payloads.astrometry.catalogue import write_catalogue
-from payloads.astrometry.matching import Pointing, pixels_to_field_angle, unproject
+from payloads.astrometry.projections import Pointing, pixels_to_field_angle, unproject
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.header_words import filter_to_band
 from replay.simulated.plan import PlannedExposure

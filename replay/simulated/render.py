@@ -18,7 +18,7 @@ from rapid.definitions.camera.geometry import focal_plane_to_detector
 from rapid.definitions.camera.models import Camera, Detector
 from rapid.definitions.exposure.dispersers import is_dispersed
 from rapid.definitions.exposure.header_values import HeaderValues
-from replay.simulated import extended_sources, kernels, real_sensors, standard_star
+from replay.simulated import colour_sensor, extended_sources, kernels, real_sensors, standard_star
 from replay.simulated.as_built import vignette
 from replay.simulated.bleeds import add_bleeds, add_edge_bleed
 from replay.simulated.blurred_moffat_stars import add_blurred_moffat_stars
@@ -314,9 +314,10 @@ def _add_sources(
             if (jump := exposure.causes.hexapod_jump) and jump.focus_um:
                 defocused = exposure.model_copy(update={"focus_z_mm": exposure.focus_z_mm + jump.focus_um / 1000.0})
                 draw_after_jump, _ = _choose_psf(defocused, camera, detector, fwhm_px=fwhm_px, e1=e1, e2=e2)
-            move_stars(draw_stars, draw_after_jump, exposure.causes, camera, detector)(image, x, y, flux)
+            draw_field = move_stars(draw_stars, draw_after_jump, exposure.causes, camera, detector)
         else:
-            draw_stars(image, x, y, flux)
+            draw_field = draw_stars
+        (colour_sensor.colour_stars(draw_field) if exposure.has_colour_filters else draw_field)(image, x, y, flux)
         _add_extended_sources(
             image,
             exposure,
@@ -437,12 +438,16 @@ class Renderer:
             source_light.fill(0.0)
             stars = _add_sources(exposure, self.camera, detector, source_light)
             level_e += stray_light_at(exposure.causes, self.camera, detector) * exposure.exposure_time_s
+        is_lit = bool(level_e)
+        if exposure.has_colour_filters:
+            even_light = colour_sensor.make_even_light(shape, level_e, is_sky=exposure.sees_sky)
+            source_light, level_e = even_light + source_light if source_light.size else even_light, 0.0
         signal = self._buffers.get("signal", shape)
         dark_e = (truth.dark_current_e_s + exposure.causes.light_leak_e_s) * exposure.dark_time_s
         self._expose(signal, exposure, detector, source_light, response_offsets, level_e=level_e, dark_e=dark_e)
         self._add_imperfections(signal, exposure, detector)
         signal[truth.hot_y, truth.hot_x] += truth.hot_rate_e_s * np.float32(exposure.dark_time_s)
-        if level_e:
+        if is_lit:
             signal[:, truth.bad_columns] *= BAD_COLUMN_RESPONSE
         if exposure.dark_time_s > 0:
             area_cm2 = shape[0] * shape[1] * (detector.pixel_mm / 10) ** 2

@@ -31,7 +31,7 @@ BEST_FOCUS_UM = {"LSSTCam": -1.0, "LSSTComCam": 5.0}
 
 
 @dataclass(frozen=True)
-class TelescopeState:
+class OpticalState:
     """The optical state of a telescope.
 
     Attributes
@@ -60,7 +60,7 @@ def trace_star_rays(exposure: PlannedExposure, camera: Camera, detector: Detecto
     defocus_um = (exposure.focus_z_mm - exposure.best_focus_mm) * 1000.0 + causes.focus_offset_um
     coma_x, coma_y, astigmatism = (*exposure.zernikes_um, 0.0, 0.0, 0.0)[:3]
     coma_x, coma_y = coma_x + causes.coma_um[0], coma_y + causes.coma_um[1]
-    state = TelescopeState(
+    state = OpticalState(
         camera=camera.name,
         band=(exposure.physical_filter or "r")[0],
         f_ratio=camera.f_ratio,
@@ -85,7 +85,7 @@ def _compute_slopes(terms: tuple[tuple[int, float], ...], u_m: NDArray[Any], v_m
 
 
 @lru_cache(maxsize=1024)
-def _trace_rays(state: TelescopeState, x_deg: float, y_deg: float) -> tuple[Rays, Array]:
+def _trace_rays(state: OpticalState, x_deg: float, y_deg: float) -> tuple[Rays, Array]:
     """Return the rays of a star at a field angle as `trace_star_rays` does, and their positions in the pupil [m]."""
     optic = _build_optic(state)
     if optic is None:
@@ -114,7 +114,7 @@ def _centre_rays(x_rad: NDArray[Any], y_rad: NDArray[Any]) -> Rays:
 
 
 @lru_cache(maxsize=64)
-def _build_optic(state: TelescopeState) -> Any | None:
+def _build_optic(state: OpticalState) -> Any | None:
     """Return the batoid model of the telescope; None if there is none."""
     if state.camera not in OPTICS_BY_CAMERA or state.band not in WAVELENGTH_M:
         return None
@@ -169,7 +169,7 @@ def _exchange_axes(terms: tuple[tuple[int, float], ...]) -> tuple[tuple[int, flo
     return tuple(exchanged)
 
 
-def _ideal_rays(state: TelescopeState) -> tuple[Rays, Array]:
+def _ideal_rays(state: OpticalState) -> tuple[Rays, Array]:
     """Return the rays of a telescope without intrinsic aberrations, and their positions in the pupil [m]."""
     pupil_axis = (np.arange(N_RAYS_ACROSS) + 0.5) / N_RAYS_ACROSS * 2 * R_OUTER_M - R_OUTER_M
     u, v = np.meshgrid(pupil_axis, pupil_axis)

@@ -10,7 +10,7 @@ from pathlib import Path
 from astropy.io import fits
 
 from rapid.definitions.exposure.naming import parse_raw_name
-from replay.recording.delivered import Delivery, DeliveryLog
+from replay.recording.delivered import DeliveryLog, RawDelivery
 from replay.simulated.night import NightSimulator, directory_sink
 from replay.simulated.plan import NightPlan, PlannedExposure
 from tests.chaos.schedule import DeliveryFault, ExposureScenario
@@ -120,7 +120,7 @@ class ChaosCamera:
     def _deliver(self, exposure_id: int, detector: int, key: str, data: bytes, disorder: DeliveryFault | None) -> None:
         def put(content: bytes, *, is_whole: bool = True) -> None:
             # Record the delivery first, because every file on disk must be accounted for.
-            delivery = Delivery.of(key, content, is_whole=is_whole)
+            delivery = RawDelivery.of(key, content, is_whole=is_whole)
             self.delivered.raws.setdefault(exposure_id, {})[detector] = delivery
             self._put(key, content, is_readable=disorder is not DeliveryFault.UNREADABLE)
             if is_whole and disorder is not DeliveryFault.UNREADABLE:

@@ -16,13 +16,13 @@ import httpx
 import numpy as np
 from astropy.io import fits
 
-from rapid.board.requests.calibs import certify_calibs, reject_calibs
 from rapid.cli.camera.new import infer_camera
+from rapid.coordination.requests.calibs import certify_calibs, reject_calibs
 from rapid.stores.nightlog.store import NightLog
 from rapid.stores.results.store import open_results
 from tests.chaos.histories import CAMERA, HOT_PIXELS_ADU, SETTINGS, SHAPE, make_pixels
-from tests.compatibility.installation import open_installation
 from tests.support.fork_server import ForkedProcess, run_rapid
+from tests.support.installation import open_installation
 from tests.support.s3 import S3Server
 from tests.support.waiting import wait_until
 
@@ -248,10 +248,11 @@ class CorrectionNight:
         """Check that the observer's grades have followed their exposures, and that nothing counts as retaken."""
         worthy = {Path(row["file"]) for row in self._judged if row["grade"] in {"good", "usable"} and _is_sky(row)}
         overridden = {self._paths["l0"], self._paths["l1"]}
-        assert overridden <= worthy
+        assert not overridden & worthy
+        assert [row["verdict"] in {"good", "usable"} for row in self._read_rows() if row["override"]] == [True, True]
         keepers = self._run("night", "keep", "all").split()
-        assert {Path(uri.partition("?")[0]).name for uri in keepers} == {path.name for path in worthy - overridden}
-        assert self._s3 or set(map(Path, keepers)) == worthy - overridden
+        assert {Path(uri.partition("?")[0]).name for uri in keepers} == {path.name for path in worthy}
+        assert self._s3 or set(map(Path, keepers)) == worthy
         assert not any("Retaken" in entry.text for entry in NightLog(self._results.engine).entries(CAMERA))
 
 
@@ -260,12 +261,11 @@ def _is_sky(row: dict) -> bool:
 
 
 def _describe(row: dict, physical_filter: str, calib_ids: list[str]) -> tuple:
-    """Return what must not depend on the history. A master's version does, and the observer has graded the first frames."""
+    """Return what must not depend on the history. A master's version does."""
     masters = tuple(sorted(calib_id.rpartition("-v")[0] for calib_id in calib_ids))
-    grade = row["verdict"] if row.get("override") else row["grade"]
     return (
         row["begin_utc"][:19].replace(" ", "T"),
         row["image_type"],
         physical_filter,
-        *([grade, masters] * _is_sky(row)),
+        *([row["grade"], masters] * _is_sky(row)),
     )

@@ -22,8 +22,8 @@ from rapid.cli.camera.new import infer_camera
 from rapid.client import RapidClient
 from rapid.stores.results.store import open_results
 from tests.chaos.losses import truncate
-from tests.compatibility.installation import open_installation
 from tests.support.fork_server import ForkedProcess, run_rapid
+from tests.support.installation import open_installation
 from tests.support.waiting import wait_until
 
 CAMERA = "GardenCam"

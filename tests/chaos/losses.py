@@ -14,8 +14,8 @@ from astropy.io import fits
 
 from rapid.job_queue.client import JobQueue
 from rapid.stores.results.store import open_results
-from tests.compatibility.installation import open_installation
 from tests.support.fork_server import ForkedProcess, run_rapid
+from tests.support.installation import open_installation
 from tests.support.night import THREE_DETECTORS, adopt_small_camera, make_plan, take_all
 from tests.support.waiting import wait_until
 

@@ -12,7 +12,7 @@ from pathlib import Path
 
 import redis
 
-from rapid.board.control.rubintv_protocol import READBACK
+from rapid.coordination.control.rubintv_protocol import READBACK
 from rapid.definitions.camera.store import load_camera
 from rapid.errors import RapidError
 from rapid.job_queue import keys
@@ -27,7 +27,7 @@ from rapid.system.supervisor import Supervisor
 from replay.checking.invariant_settling import find_unsettled_results
 from replay.checking.invariants import RawStateChecker, truncate_problems
 from replay.checking.products import PLOT_TIMEOUT_S, Interruption
-from replay.playing.board_events import QueueEventFollower
+from replay.playing.queue_events import QueueEventFollower
 from replay.simulated.plan import NightPlan
 from tests.chaos.camera import ChaosCamera
 from tests.chaos.faults import Injector
@@ -142,11 +142,11 @@ class ChaosNight:
         results = open_results(self.settings.results)
         products = DirectoryStore(Path(self.settings.products))
         try:
-            board = JobQueue(self.supervisor.redis_url, self.camera_name)
+            job_queue = JobQueue(self.supervisor.redis_url, self.camera_name)
             state_checker = RawStateChecker(
-                self.camera_name, self.camera.delivered, results, products, board, interruptions=self._interruptions
+                self.camera_name, self.camera.delivered, results, products, job_queue, interruptions=self._interruptions
             )
-            while self.scale.events and not board.status().leader and time.monotonic() - start < START_TIMEOUT_S:
+            while self.scale.events and not job_queue.status().leader and time.monotonic() - start < START_TIMEOUT_S:
                 follower.wait_for_event(0.2)  # Site events start only once the system works.
             self._play_scenes(follower)
             self._wait_until_settled(state_checker, follower, results)
@@ -167,8 +167,8 @@ class ChaosNight:
             ]
             until_s = self._wait_for_plots(state_checker, follower)
             self._problems += truncate_problems(state_checker.products.find_problems(until_s=until_s))
-            report = self._report(follower, board, results, state_checker, time.monotonic() - start)
-            board.close()
+            report = self._report(follower, job_queue, results, state_checker, time.monotonic() - start)
+            job_queue.close()
         finally:
             self._stopped.set()
             follower.stop()
@@ -291,13 +291,13 @@ class ChaosNight:
     def _report(
         self,
         follower: QueueEventFollower,
-        board: JobQueue,
+        job_queue: JobQueue,
         results: ResultsStore,
         state_checker: RawStateChecker,
         duration_s: float,
     ) -> Report:
         delivered, injected = self.camera.delivered, self.injector.injected
-        counters = board.status().counters
+        counters = job_queue.status().counters
         fates = Counter(
             fate
             for exposure_id, states in state_checker.read_states().items()
@@ -348,10 +348,10 @@ class ChaosNight:
     def _let_everything_expire(self, report: Report) -> None:
         """Restart Redis on the night's data, advance its clock until everything has expired, and check the remaining keys."""
         with EmbeddedValkey(self.folder / "data" / "valkey") as server, redis.Redis.from_url(server.url) as client:
-            with JobQueue(server.url, self.camera_name) as board:
-                board.advance_clock(EXPIRY_MS)
+            with JobQueue(server.url, self.camera_name) as job_queue:
+                job_queue.advance_clock(EXPIRY_MS)
                 for _ in range(1000):
-                    if board.tick() is None:
+                    if job_queue.tick() is None:
                         break
             prefix = keys.prefix(self.camera_name)
             names = sorted(name.decode() for name in client.scan_iter(count=1000))

@@ -11,6 +11,7 @@ import sys
 import threading
 from collections.abc import Callable
 from pathlib import Path
+from urllib.parse import urlsplit
 
 import redis
 
@@ -215,9 +216,8 @@ class SiteEvents:
 
     def _change_password(self) -> Callable[[], None]:
         changed = ("ACL", "SETUSER", "default", "resetpass", f">{CHANGED_PASSWORD}")
-        return self._make_redis_refuse(
-            changed, ("ACL", "SETUSER", "default", "nopass"), ("CLIENT", "KILL", "TYPE", "normal")
-        )
+        restored = (*changed[:-1], f">{urlsplit(self._supervisor.redis_url).password}")
+        return self._make_redis_refuse(changed, restored, ("CLIENT", "KILL", "TYPE", "normal"))
 
     def _make_redis_refuse(
         self, begin: tuple[object, ...], end: tuple[object, ...], *extra_commands: tuple[object, ...]
@@ -228,12 +228,12 @@ class SiteEvents:
 
     def _send(self, *commands: tuple[object, ...]) -> None:
         """Send commands to Redis, even if its password has been changed or it has been restarted."""
-        never_set = threading.Event()
+        never_set, address = threading.Event(), urlsplit(self._supervisor.redis_url)
         for _ in range(int(RETRY_TIMEOUT_S / 0.2)):
-            for password in (None, CHANGED_PASSWORD):
+            for password in (address.password, CHANGED_PASSWORD):
                 with (
                     contextlib.suppress(redis.RedisError),
-                    redis.Redis.from_url(self._supervisor.redis_url, password=password, socket_timeout=5.0) as client,
+                    redis.Redis(address.hostname, address.port, password=password, socket_timeout=5.0) as client,
                     client.client() as connection,
                 ):
                     for command in commands:

@@ -10,7 +10,7 @@ from pathlib import Path
 
 from pydantic import BaseModel, ConfigDict, Field
 
-from replay.playing.board_events import QueueEventHistory
+from replay.playing.queue_events import QueueEventHistory
 from tests.chaos.faults import InjectedFault
 from tests.chaos.schedule import ODD_KINDS, FaultKind
 

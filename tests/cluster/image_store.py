@@ -16,7 +16,7 @@ from tests.cluster.image import LAYERS, Image, build, image_of_program
 from tests.run_all import ROOT
 
 STORE = LAYERS.with_name("containerd")
-EARLIER_COMMIT = "f5ea1961"
+EARLIER_COMMIT = "ca0dc442"
 NEW, EARLIER, SLOW, BROKEN = (
     f"ghcr.io/rapid-analysis/rapid:{tag}" for tag in ("0.9.0", EARLIER_COMMIT, "slow", "broken")
 )

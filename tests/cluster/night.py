@@ -75,15 +75,15 @@ class ClusterNight:
                 self.site.cluster.groups(),
                 [pod for pod in self.site.cluster.pods() if pod.node != except_node],
             )
-            is_complete = len(pods) == sum(group.wanted for group in groups)
-            return is_complete and all(pod.is_ready and not pod.is_leaving for pod in pods) and self._find_redis()
+            is_complete = len(pods) == sum(group.n_desired for group in groups)
+            return is_complete and all(pod.is_ready and not pod.is_terminating for pod in pods) and self._find_redis()
 
         wait_until(are_ready, "all pods ready")
 
     def wait_until_terminating(self, pod: Pod) -> None:
         """Wait until a pod is terminating or gone."""
         wait_until(
-            lambda: all(other.is_leaving for other in self.site.cluster.pods() if other.uid == pod.uid), pod.name
+            lambda: all(other.is_terminating for other in self.site.cluster.pods() if other.uid == pod.uid), pod.name
         )
 
     def _find_redis(self) -> bool:
@@ -98,7 +98,7 @@ class ClusterNight:
                 return True
         return False
 
-    def board(self) -> JobQueue:
+    def job_queue(self) -> JobQueue:
         """Return a new connection to the job queue."""
         return JobQueue(self.site.environment["RAPID_REDIS_URL"], CAMERA)
 
@@ -129,9 +129,9 @@ class ClusterNight:
         for process in payloads:
             process.suspend()
         self._shutter.set()
-        with self.board() as board:
+        with self.job_queue() as job_queue:
             wait_until(
-                lambda: any(state.jobs for state in board.status().workers if state.worker_id == f"rapid-{worker}"),
+                lambda: any(state.jobs for state in job_queue.status().workers if state.worker_id == f"rapid-{worker}"),
                 f"a job for {worker}",
             )
         yield
@@ -174,9 +174,9 @@ class ClusterNight:
         exposures = self.exposures[:n]
         wait_until(lambda: self._open_exposures().isdisjoint(exposures), "complete summaries")
         finished, last = Counter[tuple[int | None, int | None]](), "0"
-        with self.board() as board:
-            assert board.dead_letters() == []
-            while events := board.events(last, timeout_s=0.01):
+        with self.job_queue() as job_queue:
+            assert job_queue.dead_letters() == []
+            while events := job_queue.events(last, timeout_s=0.01):
                 finished.update(
                     (item.exposure_id, item.detector) for item in events if item.kind is EventKind.JOB_FINISHED
                 )

@@ -10,6 +10,7 @@ from collections.abc import Iterator
 import httpx
 import pytest
 
+from rapid.stores.results.engine import needs_migration
 from tests.cluster.control_plane import ControlPlane
 from tests.cluster.image_store import BROKEN, EARLIER, NEW, SLOW
 from tests.cluster.night import ClusterNight, take_exposure
@@ -98,14 +99,12 @@ def test_the_manual_leads_to_the_first_picture(machines: Machines, tmp_path_fact
     site.run("kubectl delete namespace rapid")
 
 
-def test_an_upgrade_with_old_and_new_roles_side_by_side(first_night: ClusterNight) -> None:
+def test_an_upgrade_stops_the_old_roles_and_migrates(first_night: ClusterNight) -> None:
     night = first_night
-    night.check()
-    assert "were not compared" in night.site.run(f"rapid cluster rollout science {NEW} --exposures 0")
-    night.kill(BACKLOG)  # an old worker starts on a store that new ones have changed
     night.check()
     night.apply(NEW)
     night.check()
+    assert not needs_migration(night.site.environment["RAPID_RESULTS_URL"])
 
 
 def test_a_rolling_restart_in_mid_job(night: ClusterNight) -> None:
@@ -195,11 +194,3 @@ def test_on_a_full_node_no_pod_is_preempted(night: ClusterNight) -> None:
     assert night.pod(BACKLOG).node == node
     night.kubectl("delete", "pod", "busy", "--now")
     night.wait_for_pods()
-
-
-def test_the_upgrade_can_be_rolled_back(night: ClusterNight) -> None:
-    night.site.run(f"rapid cluster rollout science {EARLIER} --exposures 0")  # old workers start beside a new head
-    night.check()
-    night.apply(EARLIER)
-    night.check()
-    assert {pod.restarts for pod in night.site.cluster.pods()} == {0}

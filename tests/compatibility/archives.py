@@ -14,6 +14,21 @@ from pathlib import Path
 
 ARCHIVES = Path(__file__).parent / "data"
 
+COMMITS = (
+    "e761e73",
+    "2e0fdabf",
+    "2dc2454f",
+    "b122d50d",
+    "4b31ace8",
+    "780951ec",
+    "354c2a43",
+    "1ca9a94a",
+    "cb0f03b2",
+    "f5ea1961",
+    "ca0dc442",
+)
+"""The commits that have written an archive, oldest first."""
+
 
 def unpack(commit: str) -> Path:
     """Return the folder that a commit has written. The tests of a process share it, so copy what you will change."""

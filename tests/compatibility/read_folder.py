@@ -22,26 +22,17 @@ import httpx
 from typer.testing import CliRunner
 
 from rapid.cli import app
-from tests.compatibility.installation import CAMERA, MOSAIC_CAMERA, SMALL_CAMERA, Installation, open_installation
-from tests.compatibility.offer import read_line, read_text
-from tests.compatibility.offers import KEPT
+from tests.support.installation import CAMERA, MOSAIC_CAMERA, SMALL_CAMERA, Installation, open_installation
 from tests.support.light import PIPELINES
 from tests.support.waiting import TIMEOUT_S, wait_until
 
 DAY_OBS = 20261120
 SKY = DAY_OBS * 100_000 + 11
 BIAS = DAY_OBS * 100_000 + 3
-NIGHT = {"day_obs": DAY_OBS, "detector": 94, "detectors": 94, "name": "again", "exclusion_id": 1}
 CALIB = f"{CAMERA}-094-bias-20261120T200108-v1"
-ASKED = (
-    {"exposure_id": SKY, "exposure": SKY, "pipeline": "quicklook", "metric": "sky_level_e", "calib_id": CALIB},
-    {"exposure_id": BIAS, "exposure": BIAS, "pipeline": "bias", "metric": "amp_corner_e", "calib_id": CALIB},
-)
-"""What the routes ask for: which exposure, which calib."""
 
-NOT_ASKED = re.compile(r".*/(compare|events|image|wavefront)")
-"""What a command is asked for below; a stream without end; what is made of raws that are no longer where they were; what this
-night has none of."""
+URLS = (Path(__file__).parent / "urls.txt").read_text().split()
+"""The addresses that the displays of all releases answer."""
 
 STATUS_ALONE = re.compile(
     r"/(api/(access|camera|cluster|now|patterns.*|requests/schema|status|trends/metrics)|healthz|metrics|readyz|products/.*)"
@@ -67,20 +58,6 @@ OTHER_NIGHTS = {"small": (SMALL_CAMERA, (20261120, 20261121, 20261122)), "mosaic
 """The camera and the nights of each subfolder that `write_nights` writes."""
 
 
-def list_urls() -> Iterator[str]:
-    """Yield what the display of commit e761e73 could be asked for of the night."""
-    for line in read_text(KEPT[0].read_text())["routes"]:
-        name, offer = read_line(line)
-        path = name.removeprefix("display GET ")
-        if path == name or name.endswith(" has") or NOT_ASKED.fullmatch(path):
-            continue
-        for asked in ASKED:
-            given = NIGHT | asked
-            if offer.needed <= given.keys():
-                query = "&".join(f"{word}={given[word]}" for word in sorted(offer.needed) if f"{{{word}}}" not in path)
-                yield path.format(**given) + (f"?{query}" if query else "")
-
-
 def numbers_of(document: Any) -> Any:
     """Return a document with its numbers, and the words that say how something came out."""
     if isinstance(document, dict):
@@ -99,7 +76,7 @@ def read_display(url: str) -> dict[str, Any]:
     """Return what the display answers, by address."""
     found = {}
     with httpx.Client(base_url=url, timeout=TIMEOUT_S) as client:
-        for path in dict.fromkeys([*list_urls(), *_list_products(client)]):
+        for path in dict.fromkeys([*URLS, *_list_products(client)]):
             answer = client.get(path, follow_redirects=True)
             is_json = answer.headers["content-type"] == "application/json" and not STATUS_ALONE.fullmatch(path)
             found[path] = numbers_of(answer.json()) if answer.is_success and is_json else answer.status_code
@@ -108,8 +85,8 @@ def read_display(url: str) -> dict[str, Any]:
 
 def _list_products(client: httpx.Client) -> Iterator[str]:
     """Yield where the products are that exposures name, and what mosaics in tiles are."""
-    for asked in ASKED:
-        text = client.get(f"/api/exposures/{asked['exposure_id']}").text
+    for exposure_id in (SKY, BIAS):
+        text = client.get(f"/api/exposures/{exposure_id}").text
         for key in sorted(set(re.findall(rf'"({CAMERA}/{DAY_OBS}/[^"]+)"', text))):
             yield f"/products/{key}"
             if key.endswith(".zip"):
@@ -142,6 +119,16 @@ def find_lost(old: Any, new: Any, path: str) -> Iterator[str]:
                 yield from find_lost(value, new[place], f"{path} {place}")
     elif not (math.isclose(old, new, rel_tol=1e-6) if _is_number(old) and _is_number(new) else old == new):
         yield f"{path}: was {old}, is {new}"
+
+
+def with_unconfirmed_state(calibs: dict[str, Any]) -> dict[str, Any]:
+    """Return some recorded calibs with the state that the migration gives those which were unconfirmed."""
+    return {
+        calib_id: calib | {"state": "unconfirmed"}
+        if (calib.get("admission") or {}).get("standing") == "unconfirmed"
+        else calib
+        for calib_id, calib in calibs.items()
+    }
 
 
 def _is_number(value: Any) -> bool:

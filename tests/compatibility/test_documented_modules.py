@@ -1,7 +1,7 @@
 """Each module of the manual's page of Python names can be imported, and does its work."""
 
 import re
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from datetime import UTC, datetime
 from importlib import import_module
 from pathlib import Path
@@ -9,9 +9,20 @@ from pathlib import Path
 import pytest
 
 from rapid.errors import ConfigurationError
-from tests.compatibility.python_names import list_documented_modules
 
 PAGE = Path(__file__).parents[2] / "docs" / "python.md"
+
+
+def list_documented_modules(page: str) -> Iterator[str]:
+    """Yield the modules in the table of ``docs/python.md``; ``.models`` is a sibling of the module before it."""
+    for cell in re.findall(r"^\| (`.*?) \|", page, re.MULTILINE):
+        package = ""
+        for name in re.findall(r"`(.+?)`", cell):
+            module = package + name if name.startswith(".") else name
+            package = module.rpartition(".")[0]
+            yield module
+
+
 MODULES = list(list_documented_modules(PAGE.read_text()))
 
 
@@ -33,7 +44,7 @@ CALLS = {
     "rapid.stores.results.store": lambda m: m.open_results("sqlite://").nights("LSSTCam") == [],
     "rapid.stores.results.models": lambda m: "metrics" in m.ExposureSummary.model_fields,
     "rapid.stores.products.store": lambda m: list(m.open_products("products").list()) == [],
-    "rapid.stores.calibs.store": lambda m: m.calib_id_of(
+    "rapid.stores.calibs.store": lambda m: m.make_calib_id(
         "bias", "LSSTCam", 94, None, datetime(2026, 11, 20, tzinfo=UTC), 1
     ).startswith("LSSTCam-094-bias"),
     "rapid.stores.trends.store": lambda m: (
@@ -55,7 +66,7 @@ CALLS = {
     "payloads.plugin": lambda m: m.NoCalibs().get("bias") is None,
     "payloads.mask": lambda m: m.SAT in m.MASK_PLANES.values(),
     "rapid.publish.delivery": lambda m: m.ResultsDestination().run == "prompt",
-    "rapid.base.runtime.plugins": lambda m: "isr" in m.entries_of(m.PAYLOADS),
+    "rapid.base.runtime.plugins": lambda m: "isr" in m.list_entry_points(m.PAYLOADS),
     "replay.pytest_plugin": lambda m: m.rapid_night.name == m.MARKER,
     "payloads.verdict.verdict": lambda m: m.Verdict(judgement="good").text == "Good.",
     "rapid.errors": lambda m: m.PayloadError("no stars", detector=94).to_dict()["message"] == "no stars",

@@ -4,8 +4,7 @@ import pytest
 
 from replay.pytest_plugin import play_night
 from replay.recording.files import read_recording
-from tests.compatibility.archives import unpack
-from tests.compatibility.offers import COMMITS
+from tests.compatibility.archives import COMMITS, unpack
 
 
 @pytest.mark.slow("a whole night through real processes")

@@ -16,7 +16,7 @@ from astropy.io import fits
 from typer.testing import CliRunner
 
 from payloads.astrometry.catalogue import ReferenceCatalogue
-from payloads.astrometry.matching import Pointing, pixels_to_field_angle, unproject
+from payloads.astrometry.projections import Pointing, pixels_to_field_angle, unproject
 from payloads.difference.store import TemplateStore
 from payloads.difference.tiles import find_tile
 from payloads.keep.calibrated import read_calibrated
@@ -27,9 +27,7 @@ from rapid.stores.results.features import FeatureStore
 from rapid.stores.results.models import ExposureSummary
 from rapid.stores.results.store import open_results
 from replay.cli import replay_app
-from tests.compatibility.archives import unpack
-from tests.compatibility.installation import CAMERA, Installation
-from tests.compatibility.offers import COMMITS
+from tests.compatibility.archives import COMMITS, unpack
 from tests.compatibility.read_folder import (
     DAY_OBS,
     find_lost,
@@ -40,6 +38,7 @@ from tests.compatibility.read_folder import (
     wait_until_ready,
 )
 from tests.support.fork_server import ForkedProcess
+from tests.support.installation import CAMERA, Installation
 from tests.support.waiting import TIMEOUT_S, wait_until
 
 MIRRORED_COMMITS = ("e761e73", "2e0fdabf")
@@ -104,6 +103,7 @@ def opened(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFact
     with system.running(popen=ForkedProcess) as display:
         wait_until_ready(display)
         kept = json.loads((unpack(request.param) / "answers.json").read_text())
+        del kept["/system"]  # This route has been removed.
         yield Opened(request.param, system, display, kept, read_display(display))
 
 
@@ -124,12 +124,12 @@ def test_the_system_continues_without_repeating_work(opened):
     before = opened.when_finished()
     assert len(before) == 28
     opened.take(FIRST_LATER)
-    with redis.Redis.from_url(opened.system.environment["RAPID_REDIS_URL"]) as board:
-        # The counter goes on from the old one's 30. A request that was faster than the head has jobs of its own.
+    with redis.Redis.from_url(opened.system.environment["RAPID_REDIS_URL"]) as job_queue:
+        # The rebuilt job queue counts from zero. A request that was faster than the head has jobs of its own.
         wait_until(
-            lambda: int(board.hget("rapid:{TinyCam2}:counters", "finished")) == 30 + opened.count_finished(FIRST_LATER)
+            lambda: int(job_queue.hget("rapid:{TinyCam2}:counters", "finished")) == opened.count_finished(FIRST_LATER)
         )
-        board.flushall()
+        job_queue.flushall()
     # Without the job queue, only the results store shows what has been processed.
     opened.take(FIRST_LATER + 1)
     assert opened.when_finished() == before

@@ -1,4 +1,4 @@
-"""Today's roles continue a night on the Valkey that version 0.7.0 has left, with its finished and waiting batches."""
+"""Today's roles continue a night on the Valkey that an older version has left, with finished and waiting batches."""
 
 import shutil
 import statistics
@@ -10,11 +10,12 @@ from pathlib import Path
 import pytest
 
 from payloads.verdict.causes import CauseKind
+from rapid.errors import StoreError
 from rapid.job_queue.client import JobQueue
+from rapid.job_queue.models import WorkerSpec
 from rapid.stores.results.models import DetectorResult, ExposureSummary
 from rapid.stores.results.store import ResultsStore, open_results
 from tests.compatibility.archives import unpack
-from tests.compatibility.installation import CAMERA, Installation, open_installation
 from tests.compatibility.recorded_valkey import load_valkey
 from tests.compatibility.write_job_queue import (
     FINISHED,
@@ -28,6 +29,7 @@ from tests.compatibility.write_job_queue import (
 )
 from tests.compatibility.write_nights import deliver_files
 from tests.support.fork_server import ForkedProcess
+from tests.support.installation import CAMERA, Installation, open_installation
 from tests.support.valkey import serve_valkey
 from tests.support.waiting import wait_until
 
@@ -68,9 +70,9 @@ class StoppedNight:
         assert CauseKind.MISSING_DETECTORS not in [cause.kind for cause in summary.verdict.causes]
 
 
-@pytest.fixture
-def night(tmp_path: Path) -> Iterator[StoppedNight]:
-    folder = shutil.copytree(unpack("cb0f03b2") / "job_queue", tmp_path / "site")
+@pytest.fixture(params=["cb0f03b2", "ca0dc442"])
+def night(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[StoppedNight]:
+    folder = shutil.copytree(unpack(request.param) / "job_queue", tmp_path / "site")
     with (
         serve_valkey(tmp_path / "valkey") as valkey,
         closing(open_results(str(folder / "data/results.sqlite"))) as results,
@@ -79,20 +81,20 @@ def night(tmp_path: Path) -> Iterator[StoppedNight]:
         yield StoppedNight(open_installation(folder, CAMERA), valkey.url, results)
 
 
+def test_no_role_takes_the_older_jobs_before_a_head_has_rebuilt_the_queue(night):
+    with JobQueue(night.redis_url, CAMERA, outage_s=0.1) as job_queue:
+        for act in (
+            lambda: job_queue.claim(WorkerSpec(worker_id="new")),
+            job_queue.status,
+            job_queue.wait_until_usable,
+        ):
+            with pytest.raises(StoreError, match="an older version has written the job queue"):
+                act()
+
+
 @pytest.mark.slow("starts several roles, whose worker may compile its kernels")
-def test_the_queued_jobs_are_finished_without_a_head(night):
+def test_the_backlog_and_late_raws_are_finished_and_nothing_is_processed_again(night):
     assert night.list_results(*QUEUED) == []
-
-    with night.running("worker", "gather"):
-        summaries = [night.wait_for_all_ccds(seq_num) for seq_num in QUEUED]
-
-    for summary in summaries:
-        night.assert_made_of_all_ccds(summary)
-        assert summary.version == 1
-
-
-@pytest.mark.slow("starts several roles, whose worker may compile its kernels")
-def test_late_raws_complete_their_summaries_and_nothing_is_processed_again(night):
     earlier_results = night.list_results(*FINISHED, *LATE_CCDS)
     earlier = {seq_num: find_summary(night.results, seq_num) for seq_num in (*FINISHED, *LATE_CCDS)}
     assert [summary.n_finished for summary in earlier.values()] == [2, 2, 1, 1]
@@ -101,7 +103,7 @@ def test_late_raws_complete_their_summaries_and_nothing_is_processed_again(night
 
     with night.running("head", "worker", "gather"):
         for seq_num in QUEUED:
-            night.wait_for_all_ccds(seq_num)
+            night.assert_made_of_all_ccds(night.wait_for_all_ccds(seq_num))
         for seq_num in LATE_CCDS:
             deliver_files(night.system.folder, seq_num)
         completed = {seq_num: night.wait_for_all_ccds(seq_num) for seq_num in LATE_CCDS}
@@ -115,9 +117,9 @@ def test_late_raws_complete_their_summaries_and_nothing_is_processed_again(night
     assert [find_summary(night.results, seq_num).version for seq_num in FINISHED] == [1, 1]
 
 
-def test_a_recorded_timer_ends_the_wait_for_a_raw_that_never_comes(night):
-    with night.running("gather"), JobQueue(night.redis_url, CAMERA) as job_queue:
-        job_queue.advance_clock(60_000)
+def test_the_wait_for_a_raw_that_never_comes_still_ends(night):
+    with night.running("head", "gather"), JobQueue(night.redis_url, CAMERA) as job_queue:
+        job_queue.set_clock_rate(100)
         wait_for_summary(night.results, PROVISIONAL)
 
     summary = find_summary(night.results, PROVISIONAL)

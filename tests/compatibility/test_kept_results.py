@@ -10,7 +10,6 @@ import pytest
 
 from rapid.stores.results.store import ResultsStore, open_results
 from tests.compatibility.archives import unpack
-from tests.compatibility.installation import SMALL_CAMERA, Installation, open_installation
 from tests.compatibility.read_folder import find_lost
 from tests.compatibility.write_kept_results import (
     DAY_OBS,
@@ -22,6 +21,7 @@ from tests.compatibility.write_kept_results import (
 )
 from tests.compatibility.write_nights import OFFSET_ADU, SHAPE, deliver_image, write_raw
 from tests.support.fork_server import ForkedProcess, run_rapid
+from tests.support.installation import SMALL_CAMERA, Installation, open_installation
 from tests.support.waiting import wait_until
 
 

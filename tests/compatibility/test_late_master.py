@@ -8,10 +8,10 @@ import pytest
 
 from rapid.stores.results.store import open_results
 from tests.compatibility.archives import unpack
-from tests.compatibility.installation import SMALL_CAMERA, open_installation
 from tests.compatibility.read_folder import find_lost
 from tests.compatibility.write_kept_results import DAY_OBS, GONE, describe_night
 from tests.support.fork_server import ForkedProcess, run_rapid
+from tests.support.installation import SMALL_CAMERA, open_installation
 from tests.support.waiting import wait_until
 
 

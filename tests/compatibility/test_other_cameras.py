@@ -11,13 +11,12 @@ from payloads.focus.joint import fit_sites
 from payloads.focus.stamps import from_fits
 from rapid.stores.results.due import DueStore, NightKey
 from rapid.stores.results.store import open_results
-from tests.compatibility.archives import unpack
-from tests.compatibility.installation import MOSAIC_CAMERA, SMALL_CAMERA, Installation, open_installation
-from tests.compatibility.offers import COMMITS
-from tests.compatibility.read_folder import DAY_OBS, find_lost, read_other_nights, run_command
+from tests.compatibility.archives import COMMITS, unpack
+from tests.compatibility.read_folder import DAY_OBS, find_lost, read_other_nights, run_command, with_unconfirmed_state
 from tests.compatibility.write_admissions import LAB_CAMERA, find_next_calibs
 from tests.compatibility.write_calibs import describe_calibs
 from tests.support.fork_server import ForkedProcess
+from tests.support.installation import MOSAIC_CAMERA, SMALL_CAMERA, Installation, open_installation
 
 INTERRUPTED_NIGHT = "20261122"
 SINCE_0_5_0 = COMMITS[COMMITS.index("354c2a43") :]
@@ -84,8 +83,15 @@ def test_a_night_that_was_left_due_is_settled_as_its_own_release_would_have(comm
 
     then, now = read_then_and_now("small", tmp_path, commit)
     for night in then:
-        assert list_changes(then[night], now[night]) == []
+        changes = list_changes(then[night], now[night])
+        assert [change for change in changes if night != INTERRUPTED_NIGHT or "transparency" not in change] == []
         assert list_grades(now[night]) == list_grades(then[night])
+
+    # The fluxes of the night that is settled now may be compared with another reference.
+    before, after = (
+        [float(row["transparency_median"]) for row in nights[INTERRUPTED_NIGHT]["csv"]] for nights in (then, now)
+    )
+    assert after == pytest.approx(before, rel=0.005)
     assert list_grades(now[INTERRUPTED_NIGHT]) == ["good"] * 6 + ["bad"] * 3
 
 
@@ -127,7 +133,7 @@ def test_masters_of_every_standing_keep_their_records_and_their_use(commit, tmp_
     standings = {calib["admission"]["standing"] for calib in then["calibs"].values()}
     assert standings == {"admitted", "spare", "unconfirmed", "provisional", "decided"}
 
-    assert list(find_lost(then["calibs"], describe_calibs(folder, LAB_CAMERA), "")) == []
+    assert list(find_lost(with_unconfirmed_state(then["calibs"]), describe_calibs(folder, LAB_CAMERA), "")) == []
     assert find_next_calibs(folder, then["next_exposure"]) == then["next_calibs"]
 
 

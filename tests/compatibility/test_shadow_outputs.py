@@ -11,8 +11,8 @@ from rapid.stores.results.store import open_results
 from rapid.stores.retention.models import FileCategory
 from rapid.stores.retention.products import classify_product
 from tests.compatibility.archives import unpack
-from tests.compatibility.installation import CAMERA
 from tests.compatibility.write_shadow_outputs import EXPOSURE, PIPELINE, prepare_observatory
+from tests.support.installation import CAMERA
 
 
 async def test_the_visit_step_gets_the_same_sum_from_the_stored_outputs(tmp_path, monkeypatch):

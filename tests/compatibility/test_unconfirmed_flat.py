@@ -15,12 +15,12 @@ from rapid.stores.alerts.store import AlertStore
 from rapid.stores.calibs.chooser import CalibChooser
 from rapid.stores.results.store import ResultsStore, open_results
 from tests.compatibility.archives import unpack
-from tests.compatibility.installation import SMALL_CAMERA, Installation, open_installation
-from tests.compatibility.read_folder import find_lost
+from tests.compatibility.read_folder import find_lost, with_unconfirmed_state
 from tests.compatibility.write_calibs import describe_calibs
 from tests.compatibility.write_unconfirmed_flat import RESPONSES, SECOND_NIGHT, describe_skies, list_results, take_sky
-from tests.integration.rapid.display.stage import serve_display
+from tests.support.display.stage import serve_display
 from tests.support.fork_server import ForkedProcess
+from tests.support.installation import SMALL_CAMERA, Installation, open_installation
 from tests.support.valkey import serve_valkey
 from tests.support.waiting import TIMEOUT_S
 
@@ -88,7 +88,14 @@ def test_the_stored_trials_still_decide_which_flat_fits_an_exposure(results):
 def test_a_flat_that_is_stored_as_rejected_is_unconfirmed(system, recorded, display):
     flat = recorded["calibs"][NEW_FLAT]
     assert (flat["state"], flat["admission"]["standing"]) == ("rejected", "unconfirmed")
-    assert list(find_lost(recorded["calibs"], describe_calibs(system.folder / "data", SMALL_CAMERA), "")) == []
+    assert (
+        list(
+            find_lost(
+                with_unconfirmed_state(recorded["calibs"]), describe_calibs(system.folder / "data", SMALL_CAMERA), ""
+            )
+        )
+        == []
+    )
 
     masters = display.get("/api/calibrations/masters").json()
     statuses = {one["calib_id"]: one["status"] for master in masters for one in master["detectors"]}

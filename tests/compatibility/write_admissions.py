@@ -9,11 +9,11 @@ from pathlib import Path
 
 import pytest
 
-from rapid.board.requests.calibs import certify_calibs, reject_calibs
+from rapid.coordination.requests.calibs import certify_calibs, reject_calibs
 from rapid.definitions.exposure.models import ImageType
 from tests.compatibility.write_calibs import describe_calibs
-from tests.integration.rapid.head.calibs.lab import Lab, make_lab
-from tests.integration.rapid.head.calibs.weeks import CAMERAS, KINDS, TIME_S, ChangingCamera
+from tests.support.head.lab import Lab, make_lab
+from tests.support.head.weeks import CAMERAS, KINDS, TIME_S, ChangingCamera
 
 LAB_CAMERA = "LabCam"
 NEXT_RAW = "next.fits"

@@ -10,9 +10,9 @@ from lsst.daf.butler import Butler
 from rapid.definitions.camera.store import load_camera
 from rapid.stores.calibs.store import CalibStore
 from rapid.stores.results.store import open_results
-from tests.compatibility.installation import CALIB_CAMERA, Installation, open_installation
 from tests.compatibility.write_nights import remove_unstored
-from tests.integration.rapid.head.calibs.test_import import Observatory
+from tests.support.head.imports import Observatory
+from tests.support.installation import CALIB_CAMERA, Installation, open_installation
 
 DAY_OBS = 20261120
 NIGHT = DAY_OBS * 100_000

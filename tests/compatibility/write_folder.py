@@ -28,13 +28,12 @@ from payloads.focus.wavefront_payload import Wavefront, WavefrontConfig
 from rapid.stores.calibs.store import CalibStore
 from rapid.stores.results.store import open_results
 from replay.checking.golden_nights import NIGHTS
-from tests.compatibility.installation import CAMERA, CAMERA_YAML, Installation
 from tests.compatibility.write_admissions import write_admissions
 from tests.compatibility.write_calibs import write_calibs
 from tests.compatibility.write_job_queue import write_job_queue
 from tests.compatibility.write_kept_results import write_kept_results
 from tests.compatibility.write_nights import (
-    keep_board,
+    keep_job_queue,
     post,
     remove_unstored,
     write_part_of_mosaic,
@@ -43,8 +42,9 @@ from tests.compatibility.write_nights import (
 )
 from tests.compatibility.write_shadow_outputs import write_shadow_outputs
 from tests.compatibility.write_unconfirmed_flat import write_unconfirmed_flat
-from tests.integration.rapid.importing.test_import import CCDS, QUICKLOOK, VISIT1, write_table
 from tests.support.corner_frames import corner_frames
+from tests.support.importing.imports import CCDS, QUICKLOOK, VISIT1, write_table
+from tests.support.installation import CAMERA, CAMERA_YAML, Installation
 from tests.support.waiting import wait_until
 
 DAY_OBS = 20261120
@@ -163,7 +163,7 @@ def write(folder: Path) -> None:
         rapid("template", "build", "-e", f"{first}-{last}", "--min-exposures", 2)
         sky = sorted(folder.glob(f"raws/{DAY_OBS}/*_{FIRST_OF_NIGHT:06d}/*.fits"))
         rapid("catalogue", "learn", *sky, "--into", folder / "catalogue", "--calibs", folder / "data")
-        keep_board(system.environment["RAPID_REDIS_URL"])
+        keep_job_queue(system.environment["RAPID_REDIS_URL"])
     take(system, LATER, folder / "later")
     rapid(
         "replay", "record", "--from-results", DAY_OBS, "--raws", folder / "raws", "--truth", folder / "truth",

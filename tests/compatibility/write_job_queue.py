@@ -7,9 +7,9 @@ from rapid.job_queue.client import JobQueue
 from rapid.job_queue.models import BatchKey
 from rapid.stores.results.models import DetectorState, ExposureSummary
 from rapid.stores.results.store import ResultsStore, open_results
-from tests.compatibility.installation import CAMERA
 from tests.compatibility.recorded_valkey import save_valkey
 from tests.compatibility.write_nights import deliver_files, open_two_ccds, remove_unstored
+from tests.support.installation import CAMERA
 from tests.support.valkey import serve_valkey
 from tests.support.waiting import wait_until
 

@@ -8,7 +8,6 @@ import numpy as np
 
 from rapid.stores.results.models import ExposureSummary
 from rapid.stores.results.store import ResultsStore, open_results
-from tests.compatibility.installation import SMALL_CAMERA
 from tests.compatibility.write_nights import (
     CLOUD_TRANSPARENCY,
     OFFSET_ADU,
@@ -19,6 +18,7 @@ from tests.compatibility.write_nights import (
     wait_for_summaries,
     write_raw,
 )
+from tests.support.installation import SMALL_CAMERA
 from tests.support.waiting import wait_until
 
 DAY_OBS = 20261120

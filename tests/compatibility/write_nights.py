@@ -16,7 +16,7 @@ import redis
 from astropy.io import fits
 
 from rapid.stores.results.store import ResultsStore, open_results
-from tests.compatibility.installation import (
+from tests.support.installation import (
     CAMERA,
     CAMERA_YAML,
     MOSAIC_CAMERA,
@@ -66,8 +66,8 @@ def post(url: str, document: dict) -> None:
     httpx.post(url, json=document, headers={"Authorization": f"Bearer {TOKEN}"}, timeout=TIMEOUT_S).raise_for_status()
 
 
-def keep_board(url: str) -> None:
-    """Let nothing on the board expire: the folder is opened months later."""
+def keep_job_queue(url: str) -> None:
+    """Let nothing in the job queue expire: the folder is opened months later."""
     with redis.Redis.from_url(url) as client:
         for key in client.scan_iter():
             client.persist(key)

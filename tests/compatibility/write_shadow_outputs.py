@@ -5,11 +5,11 @@ import json
 from pathlib import Path
 
 from rapid.stores.results.store import open_results
-from tests.compatibility.external_interfaces import ROOT
-from tests.compatibility.installation import CAMERA
 from tests.compatibility.write_nights import deliver_files, open_two_ccds, remove_unstored
-from tests.integration.payloads.lsst_pipeline.test_butler_partners import make_corner_frame, make_site
-from tests.integration.payloads.lsst_pipeline.test_shadow_outputs import put_theirs
+from tests.support.installation import CAMERA
+from tests.support.lsst_pipeline.butler_partners import make_corner_frame, make_site
+from tests.support.lsst_pipeline.shadow_outputs import put_theirs
+from tests.support.paths import ROOT
 from tests.support.waiting import wait_until
 
 EXPOSURE = 2026112000001

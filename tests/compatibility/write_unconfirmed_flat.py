@@ -10,9 +10,9 @@ import numpy as np
 
 from rapid.stores.results.models import DetectorResult
 from rapid.stores.results.store import ResultsStore, open_results
-from tests.compatibility.installation import SMALL_CAMERA, Installation
 from tests.compatibility.write_calibs import describe_calibs
 from tests.compatibility.write_nights import SHAPE, deliver_image, open_small_telescope, post, remove_unstored
+from tests.support.installation import SMALL_CAMERA, Installation
 from tests.support.small_cameras import make_sky
 from tests.support.waiting import TIMEOUT_S, wait_until
 

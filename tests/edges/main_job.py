@@ -7,7 +7,7 @@ import pytest
 
 from rapid.client import RapidClient
 from tests.compatibility.archives import unpack
-from tests.compatibility.installation import CAMERA, Installation
+from tests.support.installation import CAMERA, Installation
 
 EXPOSURE = 2026112000011
 WAIT_S = 1500.0

@@ -2,7 +2,7 @@
 
 Biome is the linter and formatter, and TypeScript checks the JSDoc types. Node comes from a wheel that is pinned in
 ``requirements.lock``, and the two tools are pinned in ``package-lock.json``. All three are installed on first use.
-The files in ``exempt.txt`` are not checked.
+The files in ``exempt.txt`` are not checked. StyLua, which comes the same way, checks the format of the job queue's Lua.
 """
 
 import argparse
@@ -64,6 +64,12 @@ def check_style(files: list[str], *, fix: bool) -> list[str]:
     return [result.stdout] if result.returncode else []
 
 
+def check_lua_format(*, fix: bool) -> list[str]:
+    """Return StyLua's report if the job queue's Lua is not formatted."""
+    result = run_node(MODULES / ".bin" / "stylua", *([] if fix else ["--check"]), "rapid/job_queue/lua")
+    return [result.stdout] if result.returncode else []
+
+
 def check_types(exempt: set[str]) -> list[str]:
     """Return TypeScript's diagnostics, except those in exempt files.
 
@@ -86,7 +92,7 @@ def main() -> None:
     present = {path.relative_to(ROOT).as_posix() for path in (ROOT / "rapid").rglob("*.js")}
     files = sorted(present - exempt)
     problems = [f"{path} no longer exists. Remove it from exempt.txt." for path in sorted(exempt - present)]
-    problems += check_style(files, fix=options.fix) + check_types(exempt)
+    problems += check_style(files, fix=options.fix) + check_types(exempt) + check_lua_format(fix=options.fix)
     if problems:
         sys.exit("\n".join(problems))
     print(f"JavaScript: {len(files)} files passed, {len(exempt)} are exempt.")

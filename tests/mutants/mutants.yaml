@@ -2,40 +2,40 @@
 # why: the consequence of the bug. I1 to I9 are the invariants in docs/explanation/architecture.md.
 # nights: the nights that are replayed, in this order. With --thorough, all others follow.
 - name: completion is a counter
-  file: rapid/job_queue/lua/20_jobs.lua
-  find: "settled = settled + redis.call('SREM', P .. 'unsettled:' .. batch, unpack(detectors, from, math.min(from + 999, #detectors)))"
-  replace: "settled = settled + #redis.call('SPOP', P .. 'unsettled:' .. batch, #detectors)"
+  file: rapid/job_queue/lua/jobs.lua
+  find: '+ redis.call("SREM", P .. "unsettled:" .. batch, unpack(detectors, from, math.min(from + 999, #detectors)))'
+  replace: '+ #redis.call("SPOP", P .. "unsettled:" .. batch, #detectors)'
   why: I4. Quarantined and failed detectors are no longer distinguished from finished ones.
   nights: [late_detectors, worker_massacre]
 - name: no fencing
-  file: rapid/job_queue/lua/20_jobs.lua
-  find: "if token == args[i + 1] and state == 'held' then"
+  file: rapid/job_queue/lua/jobs.lua
+  find: 'if token == result.token and state == "held" then'
   replace: "if state then"
   also:  # A worker that was frozen also checks its lease before it stores its result.
-    - file: rapid/job_queue/lua/20_jobs.lua
+    - file: rapid/job_queue/lua/jobs.lua
       find: |2
-            if f[1] and state == 'held' and holder == id and token == args[i + 1] then
-              redis.call('ZADD', c.P .. 'timers', c.now + lease_time(c, f[1]), 'L' .. args[i])
+            if fields.lease_ms and state == "held" and holder == id and token == own_token then
+              redis.call("ZADD", c.P .. "timers", c.now + Base.lease_time(c, fields.lease_ms), "L" .. job)
       replace: |2
             if true then
-              redis.call('ZADD', c.P .. 'timers', c.now + lease_time(c, f[1] or 2000), 'L' .. args[i])
+              redis.call("ZADD", c.P .. "timers", c.now + Base.lease_time(c, fields.lease_ms or 2000), "L" .. job)
   why: I3. A worker whose lease has expired completes a job that was reassigned.
   nights: [worker_massacre]
 - name: no re-gather
-  file: rapid/job_queue/lua/00_base.lua
-  find: "return has_become_complete or has_awaited_raws\n    or "
+  file: rapid/job_queue/lua/schedule.lua
+  find: "return has_become_complete\n    or has_awaited_raws\n    or "
   replace: "return false and "
   why: I4. Results that arrive after the summary are never shown.
   nights: [late_detectors]
 - name: gathered twice
-  file: rapid/job_queue/lua/40_gathers.lua
-  find: "local version = redis.call('HINCRBY', key, 'version', 1)"
-  replace: "local version = redis.call('HINCRBY', key, 'version', 1)\n  if version == 1 then gather_at(c, batch, c.now) return version end"
+  file: rapid/job_queue/lua/gathers.lua
+  find: 'local version = redis.call("HINCRBY", key, "version", 1)'
+  replace: 'local version = redis.call("HINCRBY", key, "version", 1) if version == 1 then Schedule.gather_at(c, batch, c.now) return version end'
   why: I4. An exposure is gathered again although nothing has changed.
   nights: [clean]
 - name: a dead worker's jobs stay with it
-  file: rapid/job_queue/lua/20_jobs.lua
-  find: "if held ~= 'held' or holder ~= id then"
+  file: rapid/job_queue/lua/jobs.lua
+  find: 'if held ~= "held" or holder ~= id then'
   replace: "if true then"
   why: I7. Leases expire, but their jobs do not return to the queue.
   nights: [worker_massacre]
@@ -50,9 +50,9 @@
   find: "if exposure.choice is None or"
   replace: "if True or"
   also:  # The job queue also keeps the control state that was chosen first.
-    - file: rapid/job_queue/lua/30_batches.lua
-      find: "local excluded, superseded = cjson.decode(args[7]), cjson.decode(args[8])"
-      replace: "local excluded, superseded = cjson.decode(args[7]), cjson.decode(args[8])\n  redis.call('HSET', key, 'spec', args[2])"
+    - file: rapid/job_queue/lua/batches.lua
+      find: "local excluded, superseded = cjson.decode(excluded_json), cjson.decode(deferred_json)"
+      replace: "local excluded, superseded = cjson.decode(excluded_json), cjson.decode(deferred_json)\n  redis.call('HSET', key, 'spec', spec)"
   why: I9. A change made while an image is read out must wait for the next.
   nights: [ocs_session]
 - name: a calib that failed its tests is certified
@@ -125,7 +125,7 @@
   nights: [troubled]
 - name: an alert is never resolved
   file: rapid/stores/alerts/store.py
-  find: '{"over_at": now, "resolution": resolution}'
+  find: '{"resolved_at": now, "resolution": resolution}'
   replace: "{}"
   why: Its advice stays on the display after it was carried out.
   nights: [troubled]
@@ -220,7 +220,7 @@
   why: The time series jumps by a factor of a thousand.
   nights: [troubled]
 - name: a script is told that a good calib has failed
-  file: rapid/board/requests/verify.py
+  file: rapid/coordination/requests/verify.py
   find: "passed=outcome.is_success"
   replace: "passed=not outcome.is_success"
   why: The script takes the calibrations again, or goes on with bad ones.

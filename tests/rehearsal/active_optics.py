@@ -8,10 +8,10 @@ import json
 
 import numpy as np
 
-from tests.integration.rapid.publish.test_active_optics import SUMMIT_TERMS
-from tests.integration.rapid.publish.test_real_mtaos import make_model, misaligned, place_terms
 from tests.rehearsal.deployment import WAIT_S
 from tests.rehearsal.observatory import CAMERA, CORNERS, Observatory
+from tests.support.publish.active_optics import SUMMIT_TERMS
+from tests.support.publish.real_mtaos import make_model, misaligned, place_terms
 from tests.support.traced_donuts import nominal_telescope, wavefront_um
 
 TERMS = np.array([6, 7, 8])

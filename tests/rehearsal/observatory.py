@@ -24,13 +24,13 @@ from replay.simulated.night import NightSimulator
 from replay.simulated.plan import make_plan
 from replay.simulated.reference_catalogue import write_reference_catalogue
 from tests.cluster.chart import CHART, VAULT, read_pooler_parameters
-from tests.integration.rapid.outside.kafka.conftest import Broker
-from tests.integration.rapid.publish.aos_repository import CHAIN, AosRepository
-from tests.integration.rapid.publish.real_consdb import RealConsDB, serve_real_consdb
-from tests.integration.rapid.publish.real_rubintv import BUCKET, today
 from tests.support.kafka_login import serve_login
+from tests.support.outside.kafka import Broker
 from tests.support.pgbouncer import serve_pgbouncer
 from tests.support.postgres import serve_postgres
+from tests.support.publish.aos_repository import CHAIN, AosRepository
+from tests.support.publish.real_consdb import RealConsDB, serve_real_consdb
+from tests.support.publish.real_rubintv import BUCKET, today
 from tests.support.s3 import CREDENTIALS, S3Server, serve_s3
 
 CAMERA, RUBINTV_PROFILE = "LSSTCam", "summit-data-summit"

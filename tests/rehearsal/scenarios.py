@@ -21,16 +21,13 @@ import pytest
 import redis
 from astropy.io import fits
 
-from rapid.board.control.store import ControlStore
 from rapid.client import RapidClient
+from rapid.coordination.control.store import ControlStore
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.pipeline.store import default_pipeline_registry
 from rapid.job_queue.client import JobQueue
 from rapid.publish.consdb_comparison import ConsDBReader
 from tests.cluster.nodes import GATEWAY, two_nodes
-from tests.integration.rapid.head.requests.real_ocps import SalIndex, start_ocps
-from tests.integration.rapid.publish.real_rubintv import serving
-from tests.integration.rapid.publish.test_real_mtaos import import_observatory
 from tests.rehearsal.active_optics import ActiveOpticsLoop
 from tests.rehearsal.cluster import NODE_LOST_AFTER_S, Cluster
 from tests.rehearsal.deployment import WAIT_S, Deployment
@@ -39,6 +36,9 @@ from tests.rehearsal.processes import HOST, Processes
 from tests.rehearsal.settings_change import measure_settings_change
 from tests.rehearsal.times import report_time
 from tests.support import waiting
+from tests.support.head.real_ocps import SalIndex, start_ocps
+from tests.support.publish.real_mtaos import import_observatory
+from tests.support.publish.real_rubintv import serving
 
 pytestmark = [pytest.mark.timeout(3600), pytest.mark.filterwarnings("ignore")]  # those of the observatory's code
 

@@ -15,9 +15,9 @@ from unittest import mock
 import redis
 from pydantic import BaseModel
 
-from rapid.board.requests.models import RequestRecord
-from rapid.board.requests.pushed import ACTIVE_OPTICS_LIST, PushedList
-from rapid.board.requests.store import RequestQueue
+from rapid.coordination.requests.models import RequestRecord
+from rapid.coordination.requests.pushed import ACTIVE_OPTICS_LIST, PushedList
+from rapid.coordination.requests.store import RequestQueue
 from rapid.job_queue.client import JobQueue
 from rapid.job_queue.models import BatchKey, EventKind
 from rapid.system.settings import make_settings

@@ -15,9 +15,9 @@ import redis
 import yaml
 from kubernetes.utils import parse_quantity
 
-from rapid.board.requests.models import RequestState
-from rapid.board.requests.pushed import ACTIVE_OPTICS_LIST, answer_key
-from rapid.board.requests.store import RequestQueue
+from rapid.coordination.requests.models import RequestState
+from rapid.coordination.requests.pushed import ACTIVE_OPTICS_LIST, answer_key
+from rapid.coordination.requests.store import RequestQueue
 from rapid.definitions.camera.store import load_camera
 from rapid.job_queue.client import JobQueue
 from rapid.job_queue.models import BatchKey, BatchSpec, WorkerMode, WorkerSpec
@@ -71,6 +71,8 @@ def find_use(key: str) -> str:
     kind = key.split(":")[2]
     if kind.startswith(("request", "answer")):
         return "requests"
+    if kind == "outcomes":  # Like the events, they are limited by their number.
+        return "events"
     return kind if kind in USES else "batches"
 
 

@@ -14,9 +14,9 @@ import yaml
 from astropy.io import fits
 
 from payloads.gaussian import SIGMA_TO_FWHM
-from tests.compatibility.installation import Installation, open_installation
 from tests.skies.labels import FrameSet
 from tests.support.fork_server import ForkedProcess, run_rapid
+from tests.support.installation import Installation, open_installation
 from tests.support.waiting import TIMEOUT_S, wait_until
 
 CAMERA = "Cam"
@@ -108,9 +108,9 @@ class _Observer:
         return next((row["exposure_id"] for row in rows if row["exposure_id"] not in self.exposures), None)
 
     def _read_final_verdict(self, exposure: int) -> Any:
-        board = self._get("status")["board"]
-        n_queued = sum(queue["current"] + queue["backlog"] for queue in board["queues"])
-        if n_queued or board["running"] or board["gathers_due"]:
+        job_queue = self._get("status")["board"]
+        n_queued = sum(queue["current"] + queue["backlog"] for queue in job_queue["queues"])
+        if n_queued or job_queue["running"] or job_queue["gathers_due"]:
             return None
         response = self._get(f"exposures/{exposure}/verdict")
         return response["verdict"] and response["headline"]["mark"] != "in_work" and response

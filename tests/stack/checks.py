@@ -31,18 +31,18 @@ from rapid.errors import PayloadError
 from rapid.ingest.inspect_raw import inspect_raw
 from rapid.outside.butler.certified_calibs import KINDS, find_certified, read_image
 from rapid.outside.butler.output import OutputDataset, ResultDatasets
-from rapid.outside.butler.raws import IngestResult, RawDatasets, RawFile
+from rapid.outside.butler.raws import IngestResult, RawDatasets, RawToIngest
 from rapid.outside.butler.repository import RepositorySettings, open_repository
-from rapid.publish.active_optics import ActiveOptics
+from rapid.publish.active_optics import ActiveOpticsDestination
 from rapid.publish.messages import OutboxMessage
 from rapid.stores.products.directory import DirectoryStore
 from rapid.stores.results.models import ExposureSummary
 from rapid.worker.run import RawInput, make_frame
 from replay.simulated.night import NightSimulator, directory_sink
 from replay.simulated.plan import make_plan
-from tests.compatibility.installation import Installation
 from tests.stack import summit
 from tests.stack.summit import CAMERA, COLLECTIONS, FIRST, OVERRIDES, QUICK_LOOK, RAWS, butler_command
+from tests.support.installation import Installation
 from tests.support.paths import ROOT
 from tests.support.records import make_summary
 
@@ -112,7 +112,7 @@ def test_a_repository_that_we_make_is_the_one_that_the_observatory_makes(theirs,
     ours = str(tmp_path / "ours")
     repository = open_repository(RepositorySettings(ours), CAMERA)
     entries = [inspect_raw(uri, CAMERA) for uri in raws]
-    files = [RawFile(uri, header.info, size) for uri, (header, size) in zip(raws, entries, strict=True)]
+    files = [RawToIngest(uri, header.info, size) for uri, (header, size) in zip(raws, entries, strict=True)]
     datasets = RawDatasets(repository, run=RAWS)
     assert datasets.ingest(files[:3]) == 3 * [IngestResult.NEW]
     assert datasets.ingest(files) == [*3 * [IngestResult.ALREADY], IngestResult.NEW]
@@ -179,7 +179,7 @@ def test_the_stack_reads_our_zernikes_and_their_empty_stamps(theirs, tmp_path) -
     products = DirectoryStore(tmp_path)
     products.put("wavefront.json", report.model_dump_json().encode())
     summary = make_summary(1, products={REPORT_PRODUCT: "wavefront.json"}, gathered_at=datetime.now(UTC))
-    with closing(ActiveOptics(theirs, "LSSTCam/runs/aos", products)) as destination:
+    with closing(ActiveOpticsDestination(theirs, "LSSTCam/runs/aos", products)) as destination:
         destination.send(OutboxMessage("wavefront", lambda: None), destination.payload(summary, []))
     butler = Butler.from_config(theirs, collections="LSSTCam/runs/aos", instrument="LSSTCam")
     data_id = {"visit": FIRST["exposure"], "detector": 191}

@@ -17,11 +17,11 @@ from lsst.daf.butler import Butler
 from rapid.publish.consdb_conventions import PSF_MODEL_COLUMNS
 from rapid.stores.results.models import ExposureSummary
 from rapid.stores.results.store import open_results
-from tests.compatibility.installation import Installation, open_installation
-from tests.integration.rapid.publish.real_consdb import RealConsDB, find_skip_reason, serve_real_consdb
 from tests.stack import summit
 from tests.stack.checks import OUTPUTS, WAIT_S, night, raws, theirs
+from tests.support.installation import Installation, open_installation
 from tests.support.paths import ROOT
+from tests.support.publish.real_consdb import RealConsDB, find_skip_reason, serve_real_consdb
 from tests.support.waiting import wait_until
 
 __all__ = ["night", "raws", "theirs"]

@@ -21,7 +21,6 @@ from rapid.publish.consdb_conventions import zernikes_from_table
 from rapid.publish.rubintv.channels import load_catalogue
 from rapid.publish.rubintv.decide import find_product
 from rapid.stores.results.models import ExposureSummary
-from tests.compatibility.installation import Installation
 from tests.stack import summit
 from tests.stack.donut_night import ASTIGMATISM_UM, COMA_X_UM, COMA_Y_UM
 from tests.stack.observatory_code import (
@@ -31,6 +30,7 @@ from tests.stack.observatory_code import (
     list_python_folders,
     read_as_mtaos,
 )
+from tests.support.installation import Installation
 from tests.support.neighbours import needs
 from tests.support.waiting import wait_until
 

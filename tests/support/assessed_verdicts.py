@@ -124,6 +124,7 @@ def make_exposure_summary(case: FaultyExposure, measurements: Iterable[DetectorM
         metrics={**focal_plane_metrics(rows), **case.mount, **case.guider, **case.sun_and_moon},
         info=info,
         control={},
+        is_build=False,
         verdict=None,
         detectors={number: DetectorStatus(state=item) for number, item in state.items()},
     )

@@ -6,13 +6,13 @@ import signal
 from collections.abc import Iterator
 from pathlib import Path
 
-from rapid.board.health.findings import Finding
-from rapid.board.health.reader import read_findings
-from rapid.board.health.reports import read_reports
+from rapid.coordination.health.findings import HealthFinding
+from rapid.coordination.health.reader import read_findings
+from rapid.coordination.health.reports import read_reports
 from rapid.job_queue.client import JobQueue
 from rapid.stores.results.models import ExposureSummary
 from rapid.stores.results.store import open_results
-from tests.integration.rapid.publish.alerts.services import serve_web
+from tests.support.alerts.services import serve_web
 from tests.support.fork_server import RAPID, ForkedProcess, run_rapid
 from tests.support.night import adopt_small_camera, make_plan, take_all
 from tests.support.valkey import serve_valkey
@@ -150,7 +150,7 @@ class Fleet:
 
             return wait_until(find, f"the summary of {exposure_id}", timeout_s=240, interval_s=0.2)
 
-    def list_findings(self) -> list[Finding]:
+    def list_findings(self) -> list[HealthFinding]:
         return read_findings(self.job_queue)
 
     def list_alerts(self, status: str = "trigger") -> list[dict]:

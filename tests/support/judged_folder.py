@@ -14,7 +14,8 @@ from rapid.definitions.camera.models import Camera
 from rapid.stores.calibs.store import CalibCache, CalibStore, FrameCalibs
 from rapid.stores.results.store import open_results
 from rapid.system.settings import make_settings
-from rapid.system.standalone.judge import JudgedExposure, ResultCallbacks, judge_exposures
+from rapid.system.standalone.judge import judge_exposures
+from rapid.system.standalone.reporting import JudgedExposure, ResultCallbacks
 from rapid.worker.run import RawInput, make_frame
 
 

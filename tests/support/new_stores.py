@@ -36,7 +36,7 @@ def new_store() -> bytes:
         return path.read_bytes()
 
 
-def copy_or_migrate(engine: sa.Engine) -> None:
+def copy_or_migrate(engine: sa.Engine, **options) -> None:
     """Copy the migrated store if the file does not exist yet, and then run the migrations."""
     path = Path(engine.url.database or ":memory:")
     with _one_at_a_time:  # tests open stores in threads, too
@@ -46,4 +46,4 @@ def copy_or_migrate(engine: sa.Engine) -> None:
             with contextlib.suppress(FileExistsError):  # another process was quicker
                 os.link(new, path)
             new.unlink()
-    _migrate(engine)
+    _migrate(engine, **options)

@@ -1,35 +1,57 @@
-"""Downgrade a results store to an earlier migration by dropping the later tables and columns."""
+"""Put the results store of an earlier release where a test can open it, on either kind of database."""
+
+import shutil
+from pathlib import Path
 
 import sqlalchemy as sa
 
-from rapid.stores.results.store import ResultsStore
-
-ADDED_BY_MIGRATION = {
-    "0002": ["control_change"],
-    "0003": ["exclusion"],
-    "0004": ["request"],
-    "0005": ["exposure_exclusion", "exclusion_rule", "calib_name", "result_calib", "result_input", "calib_parent",
-             "calib_input"],
-    "0006": ["calib_event", "calib.state"],
-    "0007": ["night_log", "cluster_order", "supervisor"],
-    "0008": ["trend_pending", "trend_channel", "trend_series", "trend_values", "trend_alarm"],
-    "0009": ["night_change", "summary_change", "night_put", "summary_put", "calib_put"],
-    "0010": ["raw_contents"],
-    "0011": ["summary_put.error", "summary_put.at"],
-}  # fmt: skip
-"""The tables and columns that each migration added."""
+from tests.compatibility.archives import COMMITS, unpack
 
 
-def downgrade_to(results: ResultsStore, revision: str) -> None:
-    """Drop the tables and columns that were added after a migration. All other data stays."""
-    with results.engine.begin() as connection:
-        for _, names in sorted(
-            ((since, names) for since, names in ADDED_BY_MIGRATION.items() if since > revision), reverse=True
-        ):
-            for name in names:
-                table, _, column = name.partition(".")
-                if column == "error":
-                    connection.execute(sa.text("DROP INDEX ix_summary_put_error"))
-                change = f"ALTER TABLE {table} DROP COLUMN {column}" if column else f"DROP TABLE {table}"
-                connection.execute(sa.text(change))
-        connection.execute(sa.text("UPDATE alembic_version SET version_num = :revision"), {"revision": revision})
+def connect_directly(url: str) -> sa.Engine:
+    """Return an engine that migrates nothing, and keeps no connection open."""
+    url = url.replace("postgresql://", "postgresql+psycopg://") if "://" in url else f"sqlite:///{url}"
+    return sa.create_engine(url, poolclass=sa.NullPool)
+
+
+def load_archived_store(url: str, folder: str = COMMITS[-1]) -> None:
+    """Replace a database by that in a folder of an archive, such as ``ca0dc442/small``."""
+    commit, _, subfolder = folder.partition("/")
+    file, target = unpack(commit) / subfolder / "data/results.sqlite", connect_directly(url)
+    if target.dialect.name == "sqlite":
+        shutil.copyfile(file, target.url.database)
+    else:
+        _copy_to_postgresql(file, target)
+
+
+def _copy_to_postgresql(file: Path, target: sa.Engine) -> None:
+    metadata = sa.MetaData()
+
+    @sa.event.listens_for(metadata, "column_reflect")
+    def choose_type(_inspector, _table, column) -> None:
+        generic = column["type"].as_generic()
+        column["type"] = sa.BigInteger() if isinstance(generic, sa.Integer) else generic
+        if isinstance(generic, sa.JSON):
+            column["type"] = sa.JSON(none_as_null=True)
+
+    source = sa.create_engine(f"sqlite:///file:{file}?immutable=1&uri=true", poolclass=sa.NullPool)
+    with source.connect() as reader, target.begin() as writer:
+        writer.exec_driver_sql("DROP SCHEMA public CASCADE; CREATE SCHEMA public")
+        metadata.reflect(reader)
+        metadata.create_all(writer)
+        for table in metadata.tables.values():
+            if rows := reader.execute(table.select()).mappings().all():
+                writer.execute(table.insert(), list(map(dict, rows)))
+            if rows and table.autoincrement_column is not None:
+                key = table.autoincrement_column
+                writer.execute(
+                    sa.select(sa.func.setval(sa.func.pg_get_serial_sequence(table.name, key.name), sa.func.max(key)))
+                )
+
+
+def dump_tables(url: str) -> dict[str, list[str]]:
+    """Return all rows of a database as sorted text, by table."""
+    metadata = sa.MetaData()
+    with connect_directly(url).connect() as connection:
+        metadata.reflect(connection)
+        return {name: sorted(map(repr, connection.execute(table.select()))) for name, table in metadata.tables.items()}

@@ -30,7 +30,7 @@ FIRST = (
     "tests/integration/rapid/head",
     "tests/integration/rapid/ingest",
     "tests/integration/rapid/publish",
-    "tests/integration/rapid/board",
+    "tests/integration/rapid/coordination",
 )
 """Folders and files in the order in which they start. All others follow in the order of collection.
 

@@ -12,7 +12,7 @@ import psutil
 import pytest
 
 from rapid.job_queue.valkey import free_port
-from rapid.stores.results.engine import NEWEST_REVISION
+from rapid.stores.results.migrations import NEWEST_REVISION
 from tests.support.waiting import TIMEOUT_S
 
 USER = "postgres" if os.geteuid() == 0 else None
@@ -101,7 +101,7 @@ def empty_database(url: str, *, has_tables: bool = False) -> None:
         if has_tables and "alembic_version" in tables:
             version = connection.execute("SELECT version_num FROM alembic_version").fetchone()
             if version == (NEWEST_REVISION,):
-                names = tables - {"alembic_version", "schema_addition"}
+                names = tables - {"alembic_version"}
                 # Small tables are emptied faster by DELETE than by TRUNCATE, which replaces all their files.
                 statements = ["SET LOCAL session_replication_role = replica"]  # Foreign keys are not checked.
                 statements += [f'DELETE FROM "{name}"' for name in names]  # noqa: S608 - our own tables

@@ -47,7 +47,7 @@ def fill_season(store: ResultsStore, *, n_nights: int, n_exposures: int = 1000, 
             record_to_row(schema.detector_result, make_result(n), calib_trials=None) for n in numbers
         ],
         exposure_features: [
-            batch | FIELD | {"exposure": first + n, "dec_deg": -90 * n / n_exposures, "n_stars": n} for n in numbers
+            batch | FIELD | {"exposure": first + n, "dec_deg": -90 * n / n_exposures, "depth_mmag": n} for n in numbers
         ],
         trend_values: [
             {"series": 1 + series, "exposure": first + n, "day_obs": NIGHT, "packed": bytes(1000)}

@@ -1,19 +1,15 @@
 """The benchmarks still work. The sizes are tiny, so the figures mean nothing and are not checked."""
 
 import importlib.util
-import os
 import subprocess
 import sys
-from pathlib import Path
 from typing import NamedTuple
 
 import pytest
 from bench.ordinary_frames import write_frames
 
 from tests.support.fork_server import run_module
-
-ROOT = Path(__file__).parents[2]
-TIMEOUT_S = 900
+from tests.support.system.benchmarks import ROOT, TIMEOUT_S, make_environment
 
 
 class TinyRun(NamedTuple):
@@ -42,6 +38,7 @@ TINY_RUNS = {
     "combine": TinyRun("--frames 5 --rows 32", needs="ccdproc"),
     "crowd": TinyRun("--pages 2 --scripts 2 --exposures 3", n_roles=1),
     "decode": TinyRun("--repeats 1", needs="fitsio"),
+    "outage": TinyRun("--workers 4 --repeats 1"),
     "dispatch": TinyRun("--rounds 1 --only rapid,bare"),
     "display": TinyRun("--viewers 1 --exposures 1 --camera LSSTComCam"),
     "faults": TinyRun("{frames} --fault tail"),
@@ -51,8 +48,10 @@ TINY_RUNS = {
     "import": TinyRun("--visits 20"),
     "ingest": TinyRun("2 1 1", needs="lsst"),
     "isr": TinyRun("--repeats 1", needs=PEERS),
+    "judge": TinyRun("repeat --shrink 8"),
     "last_word": TinyRun("--n 1 --workers 1", n_roles=4),
     "latency": TinyRun("--rounds 2 --idle 0.1"),
+    "long_night": TinyRun("--frames 3 --repeats 1"),
     "mosaic": TinyRun("--repeat 1 --without-matplotlib"),
     "next_visit": TinyRun("1"),
     "ordinary": TinyRun("small --frames 2"),
@@ -71,6 +70,7 @@ TINY_RUNS = {
     "summit_delay": TinyRun("--ccds 8 --exposures 1 --stars 100", camera="LSSTCam", n_roles=3),
     "survey": TinyRun("--nights 1 --exposures 1"),
     "targets": TinyRun("--nights 2 --exposures 5"),
+    "tilt": TinyRun("--sweeps 1", needs="batoid"),
     "trend_alarms": TinyRun("--days 60 --metrics 1 --rafts R22 --only quiet"),
     "trends": TinyRun("--metrics 1 --days 12 --only sqlite"),
     "verdict": TinyRun("--n 1 --changed 1 --nights 0"),
@@ -79,10 +79,6 @@ TINY_RUNS = {
 }
 FULL_SIZE = {"active_optics", "viewer"}
 """The benchmarks that work only with many CCDs of their real size."""
-
-
-def make_environment() -> dict[str, str]:
-    return os.environ | {"PYTHONPATH": os.pathsep.join([str(ROOT), str(ROOT / "bench")])}
 
 
 def test_every_benchmark_has_a_tiny_run():

@@ -7,7 +7,7 @@ import sys
 import pytest
 
 from tests.support.postgres import find_programs
-from tests.system.test_benchmarks import ROOT, TIMEOUT_S, make_environment
+from tests.support.system.benchmarks import ROOT, TIMEOUT_S, make_environment
 
 
 @pytest.mark.slow("it records results of a full-size CCD, and plays them through the real roles")

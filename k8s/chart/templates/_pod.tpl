@@ -13,7 +13,7 @@
 {{- $singleFrame := and ($all.singleFrame).enabled $all.singleFrame.pipeline | default "" }}
 {{- $builds := has "build" (.values.pools | default list) -}}
 metadata:
-  labels: { {{- include "rapid.labels" . }}, app.kubernetes.io/component: {{ $role }}{{ with .group }}, rapid/group: {{ . }}{{ end }}}
+  labels: { {{- include "rapid.labels" . }}, app.kubernetes.io/component: {{ $role }}, rapid/formats: {{ .root.Files.Get "files/formats.txt" | trim | quote }}{{ with .group }}, rapid/group: {{ . }}{{ end }}}
   annotations:
     prometheus.io/scrape: "true"
     checksum/settings: {{ print (include "rapid.settings" .root) (toJson (pick $all "files" "kafka" "telemetry")) ($all.valkey.host | default "") $singleFrame | sha256sum | quote }}
@@ -38,6 +38,37 @@ spec:
       labelSelector: {matchLabels: {app.kubernetes.io/part-of: rapid}}
       matchLabelKeys: [app.kubernetes.io/component, rapid/group, pod-template-hash]
   initContainers:
+    {{- if eq $role "head" }}
+    # After a change of the stores' formats, stop the pods of the older version and migrate. All new pods wait for that.
+    - name: migrate
+      image: {{ $image }}
+      imagePullPolicy: IfNotPresent
+      args: [migrate, --stop-pods]
+      envFrom:
+        - configMapRef: {name: rapid-settings}
+      env:
+        - {name: RAPID_REDIS_URL_FILE, value: /run/rapid/redis/url}
+        - {name: RAPID_RESULTS_URL_FILE, value: /run/rapid/results/url}
+        - {name: RAPID_CAMERA_PATH, value: /site/cameras}
+        - {name: RAPID_PIPELINE_PATH, value: /site/pipelines}
+      resources: {{ toJson .values.resources }}
+      securityContext: {{ include "rapid.locked" . }}
+      volumeMounts:
+        - {name: api-token, mountPath: /var/run/secrets/kubernetes.io/serviceaccount, readOnly: true}
+        - {name: redis-url, mountPath: /run/rapid/redis, readOnly: true}
+        - {name: results-url, mountPath: /run/rapid/results, readOnly: true}
+        - {name: scratch, mountPath: /scratch}
+        - {name: tmp, mountPath: /tmp}
+        - {name: cache, mountPath: /cache}
+        - {name: cameras, mountPath: /site/cameras, readOnly: true}
+        - {name: pipelines, mountPath: /site/pipelines, readOnly: true}
+        {{- if $hasProducts }}
+        - {name: products, mountPath: /products}
+        {{- end }}
+        {{- if $all.valkey.tls }}
+        - {name: tls, mountPath: /run/rapid/tls, readOnly: true}
+        {{- end }}
+    {{- end }}
     # Copy the kernels that were compiled into the image to a writable folder, where plugins can add theirs.
     - name: kernels
       image: {{ $image }}
@@ -72,6 +103,7 @@ spec:
         {{- end }}
       env:
         - {name: RAPID_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
+        - {name: RAPID_NODE, valueFrom: {fieldRef: {fieldPath: spec.nodeName}}}
         - {name: RAPID_REDIS_URL_FILE, value: /run/rapid/redis/url}
         - {name: RAPID_CAMERA_PATH, value: /site/cameras}
         - {name: RAPID_PIPELINE_PATH, value: /site/pipelines}
@@ -183,6 +215,14 @@ spec:
     {{- $share := merge (dict) (get $all.volumes $name) (dict "ownClaim" (print "rapid-" $name)) }}
     - {name: {{ $name }}, {{ include "rapid.share" $share }}}
     {{- end }}
+    {{- end }}
+    {{- if eq $role "head" }}
+    - name: api-token
+      projected:
+        sources:
+          - serviceAccountToken: {path: token}
+          - configMap: {name: kube-root-ca.crt, items: [{key: ca.crt, path: ca.crt}]}
+          - downwardAPI: {items: [{path: namespace, fieldRef: {fieldPath: metadata.namespace}}]}
     {{- end }}
     {{- if $hasAlerts }}
     - {name: alerts, secret: {secretName: rapid-alerts, optional: true}}

@@ -43,6 +43,13 @@
 {{- include "rapid.refuseMisspelling" (dict "name" (trimSuffix "_FILE" $name) "known" $settings "where" "settings") }}
 {{- end }}
 {{- end }}
+{{- if eq (toString .roles.publish.replicas) "0" }}
+{{- range $name, $value := $all.settings }}
+{{- if and $value (regexMatch "^RAPID_(ALERTS|NOTIFY|PUBLISH_(AOS|BUTLER|CONSDB|INFLUX|POINTING|RUBINTV|SASQUATCH|WEBHOOK))(_FILE)?$" $name) }}
+{{- fail (printf "settings.%s needs roles.publish.replicas of 1 or more, because only a publisher sends alerts and results" $name) }}
+{{- end }}
+{{- end }}
+{{- end }}
 {{- $pools := list "science" "wavefront" "build" }}
 {{- range $file, $_ := $all.files.pipelines }}
 {{- with (fromYaml .).Error }}{{ fail (printf "files.pipelines: %s is not valid YAML: %s" $file .) }}{{ end }}

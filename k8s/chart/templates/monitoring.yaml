@@ -10,15 +10,15 @@
 {{- $_ := set .labels "namespace" $.Release.Namespace }}
 {{- end }}
 {{- end }}
-{{- $board := fromJson $dashboard }}
-{{- range $board.panels }}
+{{- $parsed := fromJson $dashboard }}
+{{- range $parsed.panels }}
 {{- range .targets }}{{ $_ := set . "expr" (include "rapid.ownQuery" (dict "root" $ "query" .expr)) }}{{ end }}
 {{- end }}
 {{- with .Values.instance }}
-{{- $_ := set $board "uid" (print $board.uid "-" .) }}
-{{- $_ := set $board "title" (printf "%s (%s)" $board.title .) }}
+{{- $_ := set $parsed "uid" (print $parsed.uid "-" .) }}
+{{- $_ := set $parsed "title" (printf "%s (%s)" $parsed.title .) }}
 {{- end }}
-{{- $dashboard = toJson $board }}
+{{- $dashboard = toJson $parsed }}
 {{- end }}
 apiVersion: monitoring.coreos.com/v1
 kind: PodMonitor

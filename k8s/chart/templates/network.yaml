@@ -11,7 +11,8 @@ spec:
 {{- $outgoing := dict
   "names-and-stores" (list $all 6379 5432 443 8000 9000 9092 9093 8081 3128)
   "telemetry" (list (print $role "publish") 8086 80 8080 8082 25 465 587)
-  "alert-rules" (list (print $role "head") 8086) }}
+  "alert-rules" (list (print $role "head") 8086)
+  "upgrade" (list (print $role "head") 6443) }}
 {{- if eq .Values.autoscaler "elastic" }}{{ $_ := set $outgoing "elastic" (list (print $role "elastic") 443 6443) }}{{ end }}
 {{- range $name, $rule := $outgoing }}
 ---

@@ -57,7 +57,7 @@ spec:
     matchLabels: {app.kubernetes.io/component: ingest}
   template:
     metadata:
-      labels: {app.kubernetes.io/name: rapid, app.kubernetes.io/part-of: rapid, app.kubernetes.io/component: ingest}
+      labels: {app.kubernetes.io/name: rapid, app.kubernetes.io/part-of: rapid, app.kubernetes.io/component: ingest, rapid/formats: 0016-2}
       annotations: {prometheus.io/scrape: 'true'}
     spec:
       serviceAccountName: rapid-ingest
@@ -89,6 +89,9 @@ spec:
         - name: RAPID_NAME
           valueFrom:
             fieldRef: {fieldPath: metadata.name}
+        - name: RAPID_NODE
+          valueFrom:
+            fieldRef: {fieldPath: spec.nodeName}
         - {name: RAPID_REDIS_URL_FILE, value: /run/rapid/redis/url}
         - {name: RAPID_CAMERA_PATH, value: /site/cameras}
         - {name: RAPID_PIPELINE_PATH, value: /site/pipelines}

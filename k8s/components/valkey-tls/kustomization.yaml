@@ -86,6 +86,10 @@ patches:
     spec:
       template:
         spec:
+          initContainers:
+          - name: migrate
+            volumeMounts:
+            - {name: tls, mountPath: /run/rapid/tls, readOnly: true}
           containers:
           - name: rapid
             volumeMounts:

@@ -63,6 +63,10 @@ patches:
       replicas: 1
       template:
         spec:
+          initContainers:
+          - name: migrate
+            volumeMounts:
+            - {name: products, mountPath: /products}
           containers:
           - name: rapid
             volumeMounts:

@@ -65,6 +65,12 @@ patches:
       replicas: 1
       template:
         spec:
+          initContainers:
+          - name: migrate
+            resources:
+              requests: {cpu: 100m}
+            volumeMounts:
+            - {name: products, mountPath: /products}
           containers:
           - name: rapid
             resources:

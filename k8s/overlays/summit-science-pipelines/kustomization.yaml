@@ -51,6 +51,7 @@ patches:
       template:
         spec:
           initContainers:
+          - {name: migrate, image: 'ghcr.io/rapid-analysis/rapid-stack:0.9.0'}
           - {name: kernels, image: 'ghcr.io/rapid-analysis/rapid-stack:0.9.0'}
           containers:
           - {name: rapid, image: 'ghcr.io/rapid-analysis/rapid-stack:0.9.0'}

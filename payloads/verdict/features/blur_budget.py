@@ -7,6 +7,7 @@ of stars across the field. For any other telescope, only the elongation is separ
 import math
 from dataclasses import replace
 
+from payloads.quality.psf_regions import ShapePattern
 from payloads.verdict.contributions import AuxiliaryMeasurements, FwhmContribution, FwhmContributions
 from payloads.verdict.features.models import BlurBudget, Estimate, FocusOffset, MotionSource, round_estimate
 from payloads.verdict.formatting import axis_ratio
@@ -33,12 +34,40 @@ MIN_TELEMETRY_RATIO = 0.5
 GAUSSIAN_KURTOSIS = 2.0
 
 
-def split_elongation(fwhm_arcsec: float, ellipticity: Estimate | None, auxiliary: AuxiliaryMeasurements) -> BlurBudget:
-    """Return the budget for unknown optics: the elongation is attributed to motion, and the rest is left unexplained."""
-    motion = None
-    if ellipticity is not None and ellipticity.value > 0:
-        motion = _elongation_as_blur(fwhm_arcsec, ellipticity.value, ellipticity.error)
-    return _add_motion(fwhm_arcsec, FwhmContribution(fwhm_arcsec, 0.0), motion, auxiliary, is_motion_subtracted=False)
+def split_elongation(
+    fwhm_arcsec: float,
+    ellipticity: Estimate | None,
+    auxiliary: AuxiliaryMeasurements,
+    pattern: ShapePattern | None = None,
+) -> BlurBudget:
+    """Return the budget for unknown optics, in which only the elongation is explained.
+
+    The part that the whole field shares is attributed to motion. If it has a ``pattern``, the rest is that of the optics.
+    """
+    whole = FwhmContribution(fwhm_arcsec, 0.0)
+    if ellipticity is None or ellipticity.value <= 0:
+        return _add_motion(fwhm_arcsec, whole, None, auxiliary, is_motion_subtracted=False)
+
+    blur = _elongation_as_blur(fwhm_arcsec, ellipticity.value, ellipticity.error)
+    if pattern is None:
+        return _add_motion(fwhm_arcsec, whole, blur, auxiliary, is_motion_subtracted=False)
+
+    motion, optics = (
+        FwhmContribution(blur.fwhm_arcsec * math.sqrt(fraction), blur.error_arcsec)
+        for fraction in (pattern.shared_fraction, 1.0 - pattern.shared_fraction)
+    )
+    rest = FwhmContribution(math.sqrt(fwhm_arcsec**2 - optics.fwhm_arcsec**2), 0.0)
+    budget = _add_motion(
+        fwhm_arcsec, rest, motion if motion.fwhm_arcsec else None, auxiliary, is_motion_subtracted=False
+    )
+    uneven_loss = max((optics.fwhm_arcsec / fwhm_arcsec) ** 2, 1.0 - pattern.size_ratio**-2)
+    return budget.model_copy(
+        update={
+            "aberrations": _to_estimate(optics),
+            "uneven_loss": round(uneven_loss, 3),
+            "shared_ellipticity": round(pattern.shared_fraction * ellipticity.value, 4),
+        }
+    )
 
 
 def interpret_fit(

@@ -10,12 +10,10 @@ from payloads.isr.dead_amps import DEAD_NOISE_FRACTION
 from payloads.quality.area_grid import Array
 from payloads.verdict.features.amplifiers import find_amp_faults
 from payloads.verdict.features.inputs import DetectorLike, SummaryLike, finite_median, is_sky_level_known, read_column
-from payloads.verdict.features.models import Electronics
+from payloads.verdict.features.models import ElectronicsFeatures
 from rapid.definitions.camera.models import Camera
-from rapid.definitions.exposure.skipped_detectors import expects_all_detectors
+from rapid.definitions.exposure.expected_detectors import read_expected_detectors
 
-NOT_EXPECTED_STATES = frozenset({"excluded", "superseded"})
-ABSENT_STATES = frozenset({None, "waiting"})
 PENDING_STATES = frozenset({"queued", "running"})
 MISSING_REASONS = {
     None: "not_read",
@@ -29,18 +27,13 @@ MISSING_REASONS = {
 def _read_expected_states(
     summary: SummaryLike, camera: Camera, late_detectors: frozenset[int]
 ) -> dict[int, str | None]:
-    """Return the state of each science CCD from which a result is expected."""
+    """Return the state of each science CCD that the exposure should have."""
     states = {
         detector_id: "queued" if detector_id in late_detectors - camera.known_dead_ids else status.state
         for detector_id, status in summary.detectors.items()
     }
-    selected = camera.science_ids if expects_all_detectors(summary.control) else camera.science_ids & states.keys()
-    return {
-        detector_id: states.get(detector_id)
-        for detector_id in selected
-        if states.get(detector_id) not in NOT_EXPECTED_STATES
-        and not (detector_id in camera.known_dead_ids and states.get(detector_id) in ABSENT_STATES)
-    }
+    expected = read_expected_detectors(camera, summary.control, states)
+    return {detector_id: states.get(detector_id) for detector_id in expected}
 
 
 def count_pending(summary: SummaryLike, camera: Camera, late_detectors: frozenset[int]) -> int:
@@ -55,7 +48,7 @@ def measure_electronics(
     *,
     late_detectors: frozenset[int],
     has_swapped_parts: bool = False,
-) -> Electronics:
+) -> ElectronicsFeatures:
     """Return which science CCDs are missing and which amplifiers are faulty.
 
     ``late_detectors`` are CCDs whose raws may still arrive. They count as pending, not as missing. The
@@ -93,10 +86,11 @@ def measure_electronics(
     dead, noisy, unstable = (
         tuple(name for name in names if name not in known) for names in (faults.dead, faults.noisy, faults.jumping)
     )
-    return Electronics(
+    return ElectronicsFeatures(
         n_expected=len(expected),
         n_results=len(rows),
         n_pending=count_pending(summary, camera, late_detectors),
+        n_deferred=sum(state == "superseded" for state in expected.values()),
         has_swapped_parts=has_swapped_parts,
         missing=tuple(sorted(camera.by_id[detector_id].name for detector_id in missing)),
         missing_reason=Counter(missing.values()).most_common(1)[0][0] if missing else "",
@@ -115,6 +109,13 @@ def measure_electronics(
 def list_known_faulty_amps(camera: Camera) -> set[str]:
     """Return the amplifiers that the camera's definition lists as faulty."""
     return {f"{fault.detector} {fault.amp}" for fault in camera.known_faults if fault.amp}
+
+
+def measure_ignored_fraction(rows: Sequence[DetectorLike], camera: Camera) -> Array:
+    """Return the fraction of each detector that is empty on purpose: an aligned frame's margin, and excluded amps."""
+    n_amps = np.array([len(camera.by_id[row.detector].amps) or 1 for row in rows])
+    excluded_fraction = np.nan_to_num(read_column(rows, "n_excluded_amps")) / n_amps
+    return np.asarray(np.nan_to_num(read_column(rows, "margin_fraction")) + excluded_fraction)
 
 
 def measure_saturation(rows: Sequence[DetectorLike], camera: Camera) -> Array:

@@ -6,8 +6,6 @@ from dataclasses import dataclass, replace
 from itertools import tee
 from typing import Any
 
-import numpy as np
-
 from payloads.gaussian import MAX_HIT_FWHM_PX
 from payloads.measured import get_number
 from payloads.verdict.dark_sky import find_dark_sky_e_s
@@ -17,6 +15,7 @@ from payloads.verdict.features.contradictions import check_setup
 from payloads.verdict.features.detectors import (
     count_pending,
     measure_electronics,
+    measure_ignored_fraction,
     measure_saturation,
 )
 from payloads.verdict.features.exchanged_parts import has_exchanged_parts
@@ -36,7 +35,7 @@ from payloads.verdict.features.models import (
     Psf,
     Region,
     RegionKind,
-    Sources,
+    SourceFeatures,
 )
 from payloads.verdict.features.photometry import (
     FluxMeasurement,
@@ -254,11 +253,11 @@ def _describe_photometry(
     return flux.photometry.model_copy(update={"best_region_mag": best_region_mag, "same_as_filter": same_as_filter})
 
 
-def _without_stars(sources: Sources) -> Sources:
+def _without_stars(sources: SourceFeatures) -> SourceFeatures:
     return sources.model_copy(update={"n_stars": 0, "n_star_like": 0, "is_recognised": None})
 
 
-def _are_hits(psf: Psf, sources: Sources, setup: ExposureSetup) -> bool:
+def _are_hits(psf: Psf, sources: SourceFeatures, setup: ExposureSetup) -> bool:
     """Return whether sources that may be hits are none of the stars, which are known, trailed or behind a closed dome."""
     if not psf.may_be_hits or sources.is_recognised:
         return False
@@ -294,7 +293,7 @@ def _measure_regions(
         areas,
         factors,
         camera,
-        explained=np.nan_to_num(read_column(rows, "margin_fraction")),
+        explained=measure_ignored_fraction(rows, camera),
         saturated=measure_saturation(rows, camera),
         has_trails_or_doubles=find_trailed_or_doubled_detectors(rows),
     )

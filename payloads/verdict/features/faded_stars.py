@@ -4,6 +4,8 @@
 whole field, and it also works on top of a galaxy or a nebula. It does not show what has happened to the stars.
 """
 
+import math
+
 import numpy as np
 
 from payloads.quality.area_grid import Array
@@ -19,13 +21,15 @@ FADED_COUNT_SIGMA = 0.35
 """Standard deviation of the number of stars that fade by chance. One variable star is then less than three sigma."""
 
 
-def find_faded_stars(fading_mag: Array, error_mag: Array) -> FadedStars | None:
+def find_faded_stars(fading_mag: Array, error_mag: Array, *, fwhm_ratio: float = 1.0) -> FadedStars | None:
     """Return the effective exposure time lost to stars that have faded more than the others; None for too few stars.
 
     Parameters
     ----------
     fading_mag, error_mag : ndarray of shape (n_stars,)
         The change of each star's core magnitude (the flux of its central pixels), and its error.
+    fwhm_ratio
+        The FWHM relative to that of the earlier exposure. A star that has not become sharper with the others has not faded.
 
     Examples
     --------
@@ -43,7 +47,9 @@ def find_faded_stars(fading_mag: Array, error_mag: Array) -> FadedStars | None:
     )
     # Stars that have brightened show a fault of the earlier exposure, not of this one.
     unfaded_level = max(unfaded_level, min(median(fading_mag), 0.0))
-    excess_mag = fading_mag - unfaded_level
+    # A Gaussian weight takes 2 s² / (s² + w²) as much of a star of the width w as of one of its own width s.
+    unsharpened_mag = max(2.5 * math.log10((1.0 + fwhm_ratio**-2) / 2.0), 0.0)
+    excess_mag = fading_mag - unfaded_level - unsharpened_mag
     has_faded = excess_mag > np.maximum(MIN_FADING_SIGMA * error_mag, MIN_FADING_MAG)
     loss = np.sum(1.0 - 10.0 ** (-0.8 * excess_mag[has_faded])) / len(fading_mag)
     return FadedStars(

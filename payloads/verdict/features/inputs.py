@@ -26,6 +26,11 @@ class SummaryLike(Protocol):
     control: dict[str, Any]
     detectors: dict[int, Any]
 
+    @property
+    def is_build(self) -> bool:
+        """Whether it is the summary of a master calib."""
+        ...
+
 
 class DetectorLike(Protocol):
     """The fields of `rapid.stores.results.models.DetectorResult` that are used here.
@@ -40,7 +45,7 @@ class DetectorLike(Protocol):
 
 
 @dataclass
-class DetectorRow:
+class PlainDetector:
     """A minimal implementation of `DetectorLike`."""
 
     detector: int

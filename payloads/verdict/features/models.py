@@ -31,6 +31,9 @@ MAX_STARLIGHT_TO_SCATTER = 2.5
 SIMILAR_TIME_RATIO = 2.0
 """Maximum ratio of two exposure times that count as similar."""
 
+MIN_OTHER_FILTER_MAG = 0.3
+"""Step in flux from which exposures can have had another filter or length than is known. A smaller one misses no limit."""
+
 SAME_FIELD_FRACTION = 0.4
 """Maximum offset between exposures of one field, as a fraction of its shorter side. Panels of a mosaic have more."""
 
@@ -89,6 +92,16 @@ class BlurBudget(StoredRecord):
     aberrations: Estimate | None = None
     focus_offset: FocusOffset | None = None
     is_fit_suspect: bool = Field(default=False, description="Whether the fit is poor, or some CCDs show trails.")
+    uneven_loss: float = Field(
+        default=0.0,
+        exclude_if=not_,
+        description="Without a fit: the fraction of the typical star's area that the best part of the field is free of.",
+    )
+    shared_ellipticity: float | None = Field(
+        default=None,
+        exclude_if=lambda ellipticity: ellipticity is None,
+        description="The ellipticity that the whole field shares, if the elongation is uneven.",
+    )
 
     @property
     def undiagnosed_fwhm(self) -> float:
@@ -137,7 +150,7 @@ class Arcs(StoredRecord):
     loss: float = Field(description="Fraction of the typical star's area that they account for.")
 
 
-class Sources(StoredRecord):
+class SourceFeatures(StoredRecord):
     """The detected sources, including those that have no measurable PSF."""
 
     n_sources: int = Field(description="Number of all detections on all CCDs.")
@@ -168,7 +181,7 @@ class Sources(StoredRecord):
     pointing_offset_arcsec: float | None = None
 
 
-class Spectrum(StoredRecord):
+class SpectrumFeatures(StoredRecord):
     """The first order of the brightest slitless spectrum."""
 
     across_px: float | None = Field(default=None, description="Position of the trace; None if there is none.")
@@ -188,7 +201,7 @@ class Spectrum(StoredRecord):
         """Whether more of it is saturated than a star or a hot pixel on the trace explains."""
         return self.saturated_fraction > MAX_SATURATED_ROWS
 
-    def measure_distance_px(self, other: "Spectrum") -> float:
+    def measure_distance_px(self, other: "SpectrumFeatures") -> float:
         """Return the distance to another spectrum, along the axes on which both have a position."""
         pairs = (self.across_px, other.across_px), (self.along_px, other.along_px)
         return math.hypot(*(own - theirs for own, theirs in pairs if own is not None and theirs is not None))
@@ -209,6 +222,11 @@ class Photometry(StoredRecord):
 
     system: int = Field(description="The flux reference: `CATALOGUE_SYSTEM`, or the id of the field's first exposure.")
     dimming_mag: Estimate = Field(description="Relative to the predicted zero point, or to that first exposure.")
+    clear_sky_mag: float = Field(
+        default=0.0,
+        exclude_if=not_,
+        description="What the airmass has taken off `dimming_mag` since the first exposure.",
+    )
     best_region_mag: float = Field(default=0.0, description="Dimming of the best region, relative to `dimming_mag`.")
     range_mag: tuple[float, float] = Field(
         default=(0.0, 0.0), description="10th and 90th percentile of the CCDs' dimming, relative to their median."
@@ -301,12 +319,15 @@ class Region(StoredRecord):
     detectors: tuple[str, ...] = ()
 
 
-class Electronics(StoredRecord):
+class ElectronicsFeatures(StoredRecord):
     """The state of the detectors and their amplifiers."""
 
     n_expected: int = Field(description="Number of science CCDs that the exposure should have.")
     n_results: int
     n_pending: int = 0
+    n_deferred: int = Field(
+        default=0, exclude_if=not_, description="Number of CCDs left for the backlog. The measured ones stand for them."
+    )
     missing: tuple[str, ...] = ()
     missing_reason: str = Field(default="", description="`not_read`, `not_arrived` or `not_processed`.")
     n_amplifiers: int = 0
@@ -376,6 +397,9 @@ class ExposureSetup(StoredRecord):
     ra_deg: float | None = None
     dec_deg: float | None = None
     airmass: float | None = None
+    is_airmass_from_clock: bool = Field(
+        default=False, exclude_if=not_, description="Whether no value in the header confirms it."
+    )
     zenith_factor: float = Field(default=1.0, description="Converts the FWHM to the zenith and 500 nm.")
     monitor_arcsec: float | None = Field(
         default=None, description="FWHM from the seeing monitor, at this airmass and band."
@@ -397,6 +421,8 @@ class ExposureSetup(StoredRecord):
     assumed_scale: float | None = Field(
         default=None, exclude_if=not_, description="Factor from the file's values to counts."
     )
+    n_planes: float | None = Field(default=None, exclude_if=not_, description="Number of planes of a cube.")
+    n_measured_planes: float | None = Field(default=None, exclude_if=not_, description="Those that were compared.")
     has_pixel_scale: bool = Field(default=True, description="If false, all sizes in arcsec are really in pixels.")
     field_arcsec: float = Field(description="The shorter side of the field.")
     has_hexapod: bool = False
@@ -428,6 +454,11 @@ class ExposureSetup(StoredRecord):
     def size_unit(self) -> str:
         """The unit of all sizes on the sky, for display."""
         return "″" if self.has_pixel_scale else "px"
+
+    @property
+    def size_factor(self) -> float:
+        """The factor that converts a size to `size_unit`. Without a pixel scale, that is a pixel of this binning."""
+        return 1.0 if self.has_pixel_scale else 1.0 / self.pixel_arcsec
 
     @property
     def configuration(self) -> tuple[str, str]:
@@ -503,10 +534,10 @@ class Features(StoredRecord):
     )
     day_obs: int = 0
     setup: ExposureSetup
-    electronics: Electronics
+    electronics: ElectronicsFeatures
     is_spectrum: bool = Field(default=False, description="Whether it is a spectrum or an arc, and not a star field.")
-    spectrum: Spectrum | None = Field(default=None, exclude_if=not_)
-    sources: Sources | None = None
+    spectrum: SpectrumFeatures | None = Field(default=None, exclude_if=not_)
+    sources: SourceFeatures | None = None
     psf: Psf | None = None
     photometry: Photometry | None = None
     no_photometry_reason: str = ""
@@ -556,12 +587,15 @@ class Features(StoredRecord):
     def star_loss(self) -> float:
         """The strongest evidence that stars are doubled, faded, or degraded in a part of the field, from 0 to 1.
 
-        Such an exposure is a poor reference, even though the fragments of its stars may raise its count of sources.
+        Such an exposure is a poor reference.
         """
+        from_motion = max(self.sources.double_fraction, self.sources.displaced_fraction) if self.sources else 0.0
+        return max(self.uneven_star_loss, from_motion)
+
+    @property
+    def uneven_star_loss(self) -> float:
+        """The `star_loss` without the trails and doubles that all stars share."""
         kinds = (RegionKind.BLURRED, RegionKind.DIMMED, RegionKind.STARLESS)
         faded = self.photometry.faded if self.photometry else None
-        return max(
-            sum(self.regions[kind].loss.value for kind in kinds if kind in self.regions),
-            faded.loss.value if faded else 0.0,
-            max(self.sources.double_fraction, self.sources.displaced_fraction) if self.sources else 0.0,
-        )
+        in_regions = sum(self.regions[kind].loss.value for kind in kinds if kind in self.regions)
+        return max(in_regions, faded.loss.value if faded else 0.0)

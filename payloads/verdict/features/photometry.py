@@ -15,7 +15,15 @@ from payloads.quantiles import median
 from payloads.verdict.features.areas import MIN_VIGNETTED_FLUX
 from payloads.verdict.features.faded_stars import find_faded_stars
 from payloads.verdict.features.inputs import DetectorLike, ReferenceExposure, finite_median, read_column
-from payloads.verdict.features.models import CATALOGUE_SYSTEM, Estimate, ExposureSetup, Photometry, Psf, round_estimate
+from payloads.verdict.features.models import (
+    CATALOGUE_SYSTEM,
+    MIN_OTHER_FILTER_MAG,
+    Estimate,
+    ExposureSetup,
+    Photometry,
+    Psf,
+    round_estimate,
+)
 from payloads.verdict.features.reference import StarComparison
 from payloads.verdict.features.star_matching import MIN_STARS_TO_RECOGNISE
 from payloads.verdict.features.units import convert_features
@@ -58,7 +66,7 @@ class FluxMeasurement:
     reason
         Why the transparency cannot be determined. It is shown only if no extinction results from the photometry.
     n_known, is_recognised
-        As in `payloads.verdict.features.models.Sources`.
+        As in `payloads.verdict.features.models.SourceFeatures`.
     """
 
     rows: Sequence[DetectorLike]
@@ -123,10 +131,16 @@ def measure_against_references(
         comparison = StarComparison(rows, info, _keep_sound(reference, camera), camera)
         if (dimming := comparison.measure_dimming()) is not None:
             is_vignetted = _has_other_vignetting(comparison, setup)
-            if dimming.value > -MAX_BRIGHTENING_MAG:
+            # Another filter changes the flux of each star by its colour.
+            is_comparable = not _may_have_other_filter(dimming, setup, reference, info)
+            if is_comparable and dimming.value > -MAX_BRIGHTENING_MAG:
                 min_unchanged_flux = MIN_VIGNETTED_FLUX if is_vignetted else 1.0
                 rows = comparison.compare_by_area(min_unchanged_flux=min_unchanged_flux)
-            faded = None if is_vignetted else find_faded_stars(*comparison.compare_cores(dimming.value))
+            faded = None
+            if is_comparable and not is_vignetted:
+                earlier_psf = reference.features.psf
+                fwhm_ratio = psf.fwhm_px / earlier_psf.fwhm_px if psf and earlier_psf else 1.0
+                faded = find_faded_stars(*comparison.compare_cores(dimming.value), fwhm_ratio=fwhm_ratio)
             error = math.hypot(dimming.error, VIGNETTING_ERROR_MAG * is_vignetted)
             photometry = tie_to_reference(Estimate(value=dimming.value, error=error), reference, setup, psf)
             photometry = photometry.model_copy(update={"range_mag": _measure_extinction_range(rows), "faded": faded})
@@ -173,6 +187,14 @@ def has_same_fluxes(
     return len(dimming) >= MIN_STARS_TO_RECOGNISE and median(np.abs(dimming)) < SAME_FLUX_MAG
 
 
+def _may_have_other_filter(
+    dimming: Estimate, setup: ExposureSetup, reference: ReferenceExposure, info: Mapping[str, Any]
+) -> bool:
+    """Return whether no header names a filter, and the stars are clearly brighter or fainter than in another night."""
+    is_other_night = StoredMetadata(info).day_obs != StoredMetadata(reference.info).day_obs
+    return not setup.physical_filter and is_other_night and abs(dimming.value) > MIN_OTHER_FILTER_MAG
+
+
 def _has_other_vignetting(comparison: StarComparison, setup: ExposureSetup) -> bool:
     """Return whether the stars have moved far across a field from which no flat has removed the vignetting."""
     setups = (setup, comparison.reference.features.setup)
@@ -189,8 +211,9 @@ def tie_to_reference(
         system=earlier.exposure_id or -1, dimming_mag=Estimate(value=0.0)
     )
     value, errors = reference_photometry.dimming_mag.value + dimming.value, [dimming.error]
+    clear_sky_mag = 0.0
     if setup.airmass and earlier.setup.airmass:
-        value -= predict_extinction_mag(setup.wavelength_nm) * (setup.airmass - earlier.setup.airmass)
+        clear_sky_mag = predict_extinction_mag(setup.wavelength_nm) * (setup.airmass - earlier.setup.airmass)
     if psf is not None and earlier.psf is not None:
         errors.append(APERTURE_ERROR_MAG * math.log(psf.fwhm_arcsec.value / earlier.psf.fwhm_arcsec.value))
         if psf.ellipticity is not None and earlier.psf.ellipticity is not None:
@@ -199,7 +222,11 @@ def tie_to_reference(
         errors.append(UNCERTAIN_PSF_ERROR_MAG)
     if not setup.has_similar_exposure_time(earlier.setup) or setup.corrections != earlier.setup.corrections:
         errors.append(SHUTTER_ERROR_MAG)
-    return Photometry(system=reference_photometry.system, dimming_mag=round_estimate(value, math.hypot(*errors)))
+    return Photometry(
+        system=reference_photometry.system,
+        dimming_mag=round_estimate(value - clear_sky_mag, math.hypot(*errors)),
+        clear_sky_mag=round(reference_photometry.clear_sky_mag + clear_sky_mag, 4),
+    )
 
 
 def _expects_same_stars(setup: ExposureSetup, info: Mapping[str, Any], reference: ReferenceExposure) -> bool:

@@ -8,10 +8,11 @@ import numpy as np
 from numpy.typing import NDArray
 
 from payloads.measured import get_number
-from payloads.verdict.contributions import AuxiliaryMeasurements, FieldShapes, GuideStar
+from payloads.quality.psf_regions import find_shape_pattern, read_samples
+from payloads.verdict.contributions import AuxiliaryMeasurements, FieldShapes, GuideStarBlur
 from payloads.verdict.features.blur_budget import TRAIL_ELLIPTICITY, interpret_fit, split_elongation
 from payloads.verdict.features.inputs import DetectorLike, finite_median, read_column
-from payloads.verdict.features.models import BlurBudget, Estimate, ExposureSetup, Psf, Sources, round_estimate
+from payloads.verdict.features.models import BlurBudget, Estimate, ExposureSetup, Psf, SourceFeatures, round_estimate
 from payloads.verdict.features.photometry import FluxMeasurement
 from payloads.verdict.features.quorum import Consensus, is_notable_part
 from payloads.verdict.features.rotation import measure_arcs
@@ -101,7 +102,7 @@ def measure_psf(metrics: Mapping[str, Any], rows: Sequence[DetectorLike], setup:
 
 def measure_sources(
     consensus: Consensus, flux: FluxMeasurement, setup: ExposureSetup, camera: Camera
-) -> Sources | None:
+) -> SourceFeatures | None:
     """Return the counts and shapes of the sources; None if no payload has looked for stars."""
     rows = consensus.rows
     if not any("n_psf_stars" in row.metrics for row in rows):
@@ -115,7 +116,7 @@ def measure_sources(
 
     ring_px = median("ring_diameter_px")
     offsets = np.hypot(read_column(rows, "pointing_offset_ra_arcsec"), read_column(rows, "pointing_offset_dec_arcsec"))
-    return Sources(
+    return SourceFeatures(
         n_known=flux.n_known,
         is_recognised=flux.is_recognised,
         outliers=tuple(camera.by_id[detector].name for detector in consensus.outliers),
@@ -185,16 +186,17 @@ def measure_budget(
                 has_trails=is_notable_part(has_trails_or_doubles),
                 is_lopsided=psf.is_lopsided and is_steady,
             )
-    return split_elongation(psf.fwhm_arcsec.value, psf.ellipticity, auxiliary)
+    pattern = find_shape_pattern(read_samples(rows, camera))
+    return split_elongation(psf.fwhm_arcsec.value, psf.ellipticity, auxiliary, pattern)
 
 
-def _read_guide_star(metrics: Mapping[str, Any]) -> GuideStar | None:
+def _read_guide_star(metrics: Mapping[str, Any]) -> GuideStarBlur | None:
     motion, jitter_x, jitter_y = (
         get_number(metrics, f"guider_{name}_arcsec_median") for name in ("motion_fwhm", "jitter_x", "jitter_y")
     )
     if motion is None or jitter_x is None or jitter_y is None:
         return None
-    return GuideStar.from_jitter(motion_fwhm_arcsec=motion, jitter_arcsec=math.hypot(jitter_x, jitter_y))
+    return GuideStarBlur.from_jitter(motion_fwhm_arcsec=motion, jitter_arcsec=math.hypot(jitter_x, jitter_y))
 
 
 def _read_shapes(rows: Sequence[DetectorLike], camera: Camera, has_trails_or_doubles: NDArray[np.bool_]) -> FieldShapes:

@@ -14,7 +14,7 @@ from numpy.typing import NDArray
 
 from payloads.measured import as_finite_float
 from payloads.quality.area_grid import Array
-from payloads.verdict.features.inputs import DetectorLike, DetectorRow, finite_median, read_column
+from payloads.verdict.features.inputs import DetectorLike, PlainDetector, finite_median, read_column
 from payloads.verdict.star_shapes import MIN_DISPLACED_FRACTION, MIN_RING_OR_TRAIL_FRACTION
 
 MAX_OUTLIERS, CCDS_PER_OUTLIER = 2, 9
@@ -98,7 +98,7 @@ def find_consensus(rows: Sequence[DetectorLike], metrics: Mapping[str, Any], *, 
         if is_alone and not n_pending and not finite_median(supported[name]):
             is_outlier |= own[name] >= limit
 
-    agreed = [DetectorRow(row.detector, dict(row.metrics), row.amps, row.areas) for row in rows]
+    agreed = [PlainDetector(row.detector, dict(row.metrics), row.amps, row.areas) for row in rows]
     summary = dict(metrics)
     for name, values in supported.items():
         is_changed = (values != own[name]) & ~(np.isnan(values) & np.isnan(own[name]))

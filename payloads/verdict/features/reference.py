@@ -18,7 +18,7 @@ from payloads.gaussian import MAD_TO_SIGMA
 from payloads.quality import area_grid
 from payloads.quality.area_grid import EDGE_MARGIN_PX, MIN_STARS_PER_AREA, N_AREAS, Array
 from payloads.quantiles import median, median_by_group
-from payloads.verdict.features.inputs import DetectorLike, DetectorRow, ReferenceExposure
+from payloads.verdict.features.inputs import DetectorLike, PlainDetector, ReferenceExposure
 from payloads.verdict.features.models import Estimate
 from payloads.verdict.features.quorum import MAX_OUTLIERS
 from payloads.verdict.features.star_list import predict_errors, read_or_zero
@@ -202,7 +202,7 @@ class StarComparison:
         is_near = (keys[place] == pair_keys) & (distance2 <= radius**2)
         return _find_nearest(place[is_near], star[is_near], distance2[is_near], len(row))
 
-    def compare_by_area(self, *, min_unchanged_flux: float = 1.0) -> list[DetectorRow]:
+    def compare_by_area(self, *, min_unchanged_flux: float = 1.0) -> list[PlainDetector]:
         """Return the detectors' results with the relative flux and the missing stars of their areas.
 
         A star counts as unchanged if its relative flux is between ``min_unchanged_flux`` and the inverse of that.
@@ -279,11 +279,11 @@ def _with_flux(
     columns: Mapping[str, list[float | None]],
     *,
     first_area: int,
-) -> DetectorRow:
+) -> PlainDetector:
     """Return a result with its relative flux and its part of the columns of all areas, unless the former is NaN."""
     metrics = {**row.metrics, "transparency": None, "n_catalogue_stars": n_known}
     if math.isnan(brightening_mag):
-        return DetectorRow(row.detector, metrics, row.amps, row.areas)
+        return PlainDetector(row.detector, metrics, row.amps, row.areas)
     metrics["transparency"] = 10.0 ** (0.4 * brightening_mag)
     areas = {name: values[first_area : first_area + N_AREAS] for name, values in columns.items()}
-    return DetectorRow(row.detector, metrics, row.amps, {**row.areas, **areas})
+    return PlainDetector(row.detector, metrics, row.amps, {**row.areas, **areas})

@@ -33,7 +33,7 @@ def find_regions(
     Parameters
     ----------
     explained, saturated, has_trails_or_doubles : ndarray of shape (n_detectors,)
-        The fraction of a CCD that is the empty margin of an aligned frame, the fraction that is
+        The fraction of a CCD that is empty on purpose, the fraction that is
         saturated, and whether many of its sources are trails or doubles.
     """
     loss = 1.0 - factors.depth

@@ -51,6 +51,7 @@ def read_setup(summary: SummaryLike, camera: Camera, rows: Sequence[DetectorLike
         ra_deg=header.ra_deg if has_coordinates else None,
         dec_deg=header.dec_deg if has_coordinates else None,
         airmass=header.airmass,
+        is_airmass_from_clock=bool(summary.info.get("is_airmass_from_clock")),
         zenith_factor=zenith_factor or 1.0,
         monitor_arcsec=monitor_seeing / zenith_factor
         if monitor_seeing and zenith_factor and monitor_seeing > 0
@@ -63,6 +64,8 @@ def read_setup(summary: SummaryLike, camera: Camera, rows: Sequence[DetectorLike
         unbinned_pixel_arcsec=unbinned_pixel_arcsec,
         gain=read_gain(rows, camera),
         is_gain_of_camera=True,
+        n_planes=get_number(summary.metrics, "n_planes_median"),
+        n_measured_planes=get_number(summary.metrics, "n_measured_planes_median"),
         assumed_scale=get_number(summary.metrics, "assumed_scale_median"),
         has_pixel_scale=camera.has_pixel_scale,
         field_arcsec=min(x_max - x_min, y_max - y_min) * camera.plate_scale_arcsec_per_mm,

@@ -1,7 +1,7 @@
 """Decide which CCDs and areas are sound. All features of the sky are measured only on these.
 
 A fault of the electronics changes a whole amplifier or CCD, and leaves its neighbours as they are. It would pass for a
-shadow, a cloud or a blur. So it is named in `Electronics`, which alone accounts for its area.
+shadow, a cloud or a blur. So it is named in `ElectronicsFeatures`, which alone accounts for its area.
 """
 
 from collections import Counter
@@ -15,8 +15,8 @@ from payloads import quantiles
 from payloads.quality.area_grid import AREAS_PER_SIDE, N_AREAS, Array
 from payloads.verdict.features.areas import MIN_NORMAL_FLUX, MIN_SKY_E, Mask
 from payloads.verdict.features.detectors import list_known_faulty_amps
-from payloads.verdict.features.inputs import DetectorLike, DetectorRow, is_sky_level_known, read_column
-from payloads.verdict.features.models import Electronics, Features
+from payloads.verdict.features.inputs import DetectorLike, PlainDetector, is_sky_level_known, read_column
+from payloads.verdict.features.models import ElectronicsFeatures, Features
 from payloads.verdict.features.reference import MAX_FOREIGN_MATCHES, MIN_OWN_MATCHES
 from payloads.verdict.features.star_matching import MIN_STARS_TO_RECOGNISE
 from rapid.definitions.camera.models import Camera, Detector
@@ -39,7 +39,7 @@ AREA_COLUMNS = ("usable", "sky_e", "fwhm_arcsec", "light", "core", "n_expected",
 class SoundParts:
     """The state of the electronics, and the faulty areas of each CCD that has any, by its number."""
 
-    electronics: Electronics
+    electronics: ElectronicsFeatures
     faulty_areas: dict[int, Mask]
     left_out: frozenset[int]
 
@@ -54,11 +54,11 @@ class SoundParts:
         for name in AREA_COLUMNS:
             if len(values := areas.get(name, [])) == N_AREAS:
                 areas[name] = [None if faulty else value for value, faulty in zip(values, is_faulty, strict=True)]
-        return DetectorRow(row.detector, row.metrics, row.amps, areas)
+        return PlainDetector(row.detector, row.metrics, row.amps, areas)
 
 
 def find_sound_parts(
-    rows: Sequence[DetectorLike], camera: Camera, electronics: Electronics, earlier: Sequence[Features]
+    rows: Sequence[DetectorLike], camera: Camera, electronics: ElectronicsFeatures, earlier: Sequence[Features]
 ) -> SoundParts:
     """Return the sound parts of an exposure. If no CCD is sound, none is left out.
 

@@ -8,7 +8,15 @@ from payloads.astrometry.catalogue import separation_deg
 from payloads.measured import as_finite_float, get_number
 from payloads.verdict.features.extract import extract_features
 from payloads.verdict.features.inputs import DetectorLike, ReferenceExposure, SummaryLike
-from payloads.verdict.features.models import Estimate, ExposureSetup, Features, Photometry, Psf, Sources, Spectrum
+from payloads.verdict.features.models import (
+    Estimate,
+    ExposureSetup,
+    Features,
+    Photometry,
+    Psf,
+    SourceFeatures,
+    SpectrumFeatures,
+)
 from payloads.verdict.features.photometry import tie_to_reference
 from payloads.verdict.features.psf import MIN_KURTOSIS_PX, STAR_SCATTER, find_smeared_detectors, measure_budget
 from payloads.verdict.features.units import find_factors
@@ -47,7 +55,7 @@ def extract_spectrum_features(
 
     row = max(measured, key=lambda row: row.metrics[RATE] or 0.0)
     spectrum = _read_spectrum(row.metrics)
-    sources = Sources(n_sources=int(spectrum.is_found), n_stars=int(spectrum.is_found))
+    sources = SourceFeatures(n_sources=int(spectrum.is_found), n_stars=int(spectrum.is_found))
     changes = {
         "spectrum": spectrum,
         "sources": sources,
@@ -66,10 +74,10 @@ def extract_spectrum_features(
     return features.model_copy(update=_compare_with_target(features, spectrum, references))
 
 
-def _read_spectrum(metrics: Mapping[str, Any]) -> Spectrum:
+def _read_spectrum(metrics: Mapping[str, Any]) -> SpectrumFeatures:
     rate = as_finite_float(metrics[RATE]) or 0.0
     error = math.hypot(metrics.get("spectrum_rate_error_e_per_s") or 0.0, MIN_RELATIVE_ERROR * rate)
-    return Spectrum(
+    return SpectrumFeatures(
         across_px=get_number(metrics, "spectrum_trace_px"),
         along_px=get_number(metrics, "spectrum_zero_order_px"),
         rate_e_s=Estimate(value=rate, error=error) if rate > 0 else None,
@@ -79,7 +87,7 @@ def _read_spectrum(metrics: Mapping[str, Any]) -> Spectrum:
     )
 
 
-def _read_psf(metrics: Mapping[str, Any], spectrum: Spectrum, setup: ExposureSetup) -> Psf | None:
+def _read_psf(metrics: Mapping[str, Any], spectrum: SpectrumFeatures, setup: ExposureSetup) -> Psf | None:
     fwhm = get_number(metrics, "psf_fwhm_arcsec")
     if not fwhm:
         return None
@@ -98,7 +106,7 @@ def _read_psf(metrics: Mapping[str, Any], spectrum: Spectrum, setup: ExposureSet
 
 
 def _compare_with_target(
-    features: Features, spectrum: Spectrum, references: Iterable[ReferenceExposure]
+    features: Features, spectrum: SpectrumFeatures, references: Iterable[ReferenceExposure]
 ) -> dict[str, Any]:
     """Return the features that follow from the brightest earlier spectrum of the target, filter and grating."""
     setup = features.setup
@@ -112,7 +120,7 @@ def _compare_with_target(
         if (earlier := reference.features.spectrum) and earlier.rate_e_s and _is_same_target(setup, reference)
     ]
     if not candidates and rate.error > MAX_RELATIVE_ERROR * rate.value:
-        return {"psf": None, "sources": Sources(n_sources=1, n_stars=0)}
+        return {"psf": None, "sources": SourceFeatures(n_sources=1, n_stars=0)}
     if not candidates:
         return {
             "photometry": Photometry(system=features.exposure_id or -1, dimming_mag=Estimate(value=0.0)),
@@ -126,7 +134,9 @@ def _compare_with_target(
     is_unexpected = is_displaced and not _is_move_expected(features, [one.features for *_, one in candidates])
     if is_unexpected and dimming.value > MIN_OTHER_STAR_MAG + _predict_dimming_mag(setup, reference):
         return {
-            "sources": Sources(n_sources=1, n_stars=1, is_recognised=False, pointing_offset_arcsec=offset_arcsec),
+            "sources": SourceFeatures(
+                n_sources=1, n_stars=1, is_recognised=False, pointing_offset_arcsec=offset_arcsec
+            ),
             "no_photometry_reason": "the spectrum is not that of the target",
         }
     if is_displaced and spectrum.length_px < MIN_LENGTH_RATIO * brightest.length_px:

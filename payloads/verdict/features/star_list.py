@@ -9,7 +9,7 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
-from payloads.astrometry.matching import Pointing
+from payloads.astrometry.projections import Pointing
 from payloads.measured import get_number
 from payloads.quality.area_grid import Array
 from payloads.verdict.features.inputs import DetectorLike, read_gain

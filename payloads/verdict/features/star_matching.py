@@ -10,7 +10,8 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
-from payloads.astrometry.matching import match_points, project, unproject
+from payloads.astrometry.matching import match_points
+from payloads.astrometry.projections import project, unproject
 from payloads.measured import get_number
 from payloads.quality import area_grid
 from payloads.quality.area_grid import MIN_STARS_PER_AREA, Array

@@ -74,14 +74,14 @@ def make_percentage(what: str, fraction: float) -> Evidence:
 
 
 def find_region(signals: Signals, kind: RegionKind, variant: str) -> Finding | None:
-    """Return the finding for a significant loss in a part of the field, with the values ``extent`` and ``lost``."""
+    """Return the finding for a significant loss in a part of the field, with ``extent``, ``lost`` and ``unusable``."""
     if (region := signals.field.regions.get(kind)) is None:
         return None
     ccds = Evidence(what="CCDs", value=format_names(region.detectors))
     return Finding(
         variant,
         [make_percentage("Affected fraction of the field", region.extent), ccds],
-        {"extent": region.extent, "lost": region.loss.value},
+        {"extent": region.extent, "lost": region.loss.value, "unusable": region.unusable},
         loss=region.loss.value,
         loss_error=region.loss.error,
         factors=[Factor.AREA],

@@ -138,6 +138,15 @@ def find_wrong_filter(signals: Signals) -> Finding | None:
     )
 
 
+@rule(CauseKind.UNNAMED_FILTER)
+def find_unnamed_filter(signals: Signals) -> Finding | None:
+    """Find that the stars are steadily fainter than in another night, and no header names a filter."""
+    if not (step_mag := signals.light.filter_step_mag):
+        return None
+    evidence = make_evidence("Steady loss of light, relative to the field's brightest night", step_mag, unit="mag")
+    return Finding("steady", [evidence], {"mag": step_mag}, size=Estimate(value=step_mag), unit="mag")
+
+
 @rule(CauseKind.THROUGHPUT_DRIFT)
 def find_throughput_drift(signals: Signals) -> Finding | None:
     """Find that the clear-sky zero point has declined. It is reported once a night for each filter."""

@@ -72,6 +72,9 @@ def _find_motion(signals: Signals, variant: str, *sources: MotionSource) -> Find
         return None
     if (finding := find_excess_blur(signals, BaselineQuantity.MOTION, variant)) is None or ellipticity is None:
         return finding
+    if (shared := budget.shared_ellipticity) is not None:
+        evidence = make_evidence("Ellipticity that the whole field shares", shared, ellipticity.error)
+        return finding.as_variant(variant, evidence, ratio=axis_ratio(shared))
     evidence = make_evidence("Ellipticity", ellipticity.value, ellipticity.error)
     return finding.as_variant(variant, evidence, ratio=axis_ratio(ellipticity.value))
 

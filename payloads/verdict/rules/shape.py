@@ -4,7 +4,8 @@ from dataclasses import replace
 
 from payloads.verdict.causes import CauseKind
 from payloads.verdict.estimators import MAX_GOOD_FWHM_RATIO
-from payloads.verdict.features.models import RegionKind
+from payloads.verdict.features.models import BlurBudget, RegionKind
+from payloads.verdict.formatting import axis_ratio
 from payloads.verdict.rules.blurs import describe_blur, describe_contribution, describe_widening, find_excess_blur
 from payloads.verdict.rules.finding import Finding, find_region, make_evidence, rule
 from payloads.verdict.signals import BaselineQuantity, Signals
@@ -22,8 +23,10 @@ def find_tilt(signals: Signals) -> Finding | None:
 
 @rule(CauseKind.ABERRATIONS)
 def find_aberrations(signals: Signals) -> Finding | None:
-    """Find astigmatism, coma and trefoil in the fit of the optics, or from lopsided stars."""
+    """Find astigmatism, coma and trefoil in the fit of the optics, from lopsided stars, or from an uneven elongation."""
     budget, psf = signals.blur.budget, signals.features.psf
+    if budget and budget.uneven_loss:
+        return _find_uneven_elongation(signals, budget)
     finding = find_excess_blur(signals, BaselineQuantity.ABERRATIONS, "fit")
     if not (budget and psf and psf.asymmetry and psf.is_lopsided) or signals.setup.is_defocused:
         return finding
@@ -34,6 +37,20 @@ def find_aberrations(signals: Signals) -> Finding | None:
     return finding.as_variant(
         "lopsided", make_evidence("Asymmetry of the stars", psf.asymmetry.value, psf.asymmetry.error)
     )
+
+
+def _find_uneven_elongation(signals: Signals, budget: BlurBudget) -> Finding | None:
+    ellipticity = signals.features.psf.ellipticity if signals.features.psf else None
+    if budget.aberrations is None or ellipticity is None:
+        return None
+    evidence = (
+        make_evidence("Ellipticity of the typical star", ellipticity.value, ellipticity.error),
+        make_evidence("The part that the whole field shares", budget.shared_ellipticity or 0.0),
+    )
+    finding = describe_contribution("uneven", budget, budget.aberrations, *evidence)
+    finding = finding.as_variant("uneven", ratio=axis_ratio(ellipticity.value))
+    excess = signals.blur.uneven_excess
+    return replace(finding, is_significant=False, factors=()) if excess is None else replace(finding, loss=excess)
 
 
 @rule(CauseKind.ATMOSPHERE)

@@ -10,7 +10,7 @@ from typing import Any
 from payloads.verdict.baselines import BaselineQuantity, ExposureHistory
 from payloads.verdict.features.models import Features
 from payloads.verdict.grades import Factor, LimitedQuantity
-from payloads.verdict.peers import Night
+from payloads.verdict.peers import NightTable
 from payloads.verdict.requirements import RequirementContext, Requirements
 from payloads.verdict.signals.blur import BlurSignals
 from payloads.verdict.signals.counts import CountSignals
@@ -57,8 +57,6 @@ class Signals:
         requirements: Requirements,
         metrics: Mapping[str, Any] | None = None,
     ) -> None:
-        night = Night(features, history)
-        self.features = night.features
         self.setup = features.setup
         self.metrics = metrics or {}
 
@@ -67,7 +65,10 @@ class Signals:
         self.metric_requirements = requirements.select_on_metrics(purpose)
         self.thresholds = requirements.thresholds
         on_fwhm = self.requirements.get(LimitedQuantity.IMAGE_QUALITY)
+        self.is_motion_declared = self.setup.is_moving_target or self._is_any_shape_allowed()
 
+        night = NightTable(features, history, is_motion_declared=self.is_motion_declared)
+        self.features = night.features
         self.usual = UsualValues(night, self.thresholds)
         self.sky = SkySignals(night, self.usual)
         self.field = FieldSignals(night, self.usual, self.sky, self.thresholds)
@@ -75,7 +76,6 @@ class Signals:
         self.focus = FocusSignals(night, on_fwhm)
         self.blur = BlurSignals(night, self.usual, self.field, self.focus, on_fwhm)
 
-        self.is_motion_declared = self.setup.is_moving_target or self._is_any_shape_allowed()
         self.factors = self._measure_factors()
         self.excused = self._find_excused_factors()
         self.effective_time = math.prod(value for factor, value in self.factors.items() if factor not in self.excused)

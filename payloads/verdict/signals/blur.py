@@ -16,6 +16,7 @@ from payloads.verdict.estimators import (
     N_LASTING_EXPOSURES,
     Array,
     Baseline,
+    find_best_lasting,
     find_median,
     find_quantile,
     list_measured,
@@ -23,7 +24,7 @@ from payloads.verdict.estimators import (
 from payloads.verdict.features.blur_budget import GAUSSIAN_KURTOSIS
 from payloads.verdict.features.models import BlurBudget, Estimate, RegionKind
 from payloads.verdict.formatting import axis_ratio
-from payloads.verdict.peers import Night
+from payloads.verdict.peers import NightTable
 from payloads.verdict.requirements import Requirement
 from payloads.verdict.signals.field import FieldSignals
 from payloads.verdict.signals.focus import FocusSignals
@@ -52,6 +53,8 @@ MIN_OVAL_WIDTH_RATIO = 1.2
 """Width of elongated stars along their short axis, relative to the usual one, that is beyond ordinary seeing."""
 TYPICAL_FRACTION_OF_LIMIT = 0.75
 """Seeing that is assumed to be usual before any is measured, as a fraction of a limit on the FWHM."""
+MAX_USUAL_UNEVEN_LOSS, MIN_UNEVEN_EXCESS = 0.25, 0.2
+"""Fraction of the typical star's area that sound optics can add off the axis, and the smallest growth that is reported."""
 
 
 class BlurSignals:
@@ -69,7 +72,7 @@ class BlurSignals:
 
     def __init__(
         self,
-        night: Night,
+        night: NightTable,
         usual: UsualValues,
         field: FieldSignals,
         focus: FocusSignals,
@@ -164,6 +167,14 @@ class BlurSignals:
         if deviation.is_significant and deviation.excess > self.ordinary_change:
             return deviation.excess / (1.0 - deviation.usual)
         return None
+
+    @property
+    def uneven_excess(self) -> float | None:
+        """The fraction of the PSF's area that an uneven field has taken beyond the night's best period; None if ordinary."""
+        losses = self._night.table.uneven_loss
+        usual = float(np.fmin(find_best_lasting(losses[self._night.peers.comparable]), MAX_USUAL_UNEVEN_LOSS))
+        excess = (self._night.own(losses) - usual) / (1.0 - usual)
+        return excess if excess >= MIN_UNEVEN_EXCESS else None
 
     def _read_last(self, column: Array, n_exposures: int) -> Array:
         """Return the values of the night's last valid exposures before this one, in any filter."""

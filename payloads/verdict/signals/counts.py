@@ -13,8 +13,8 @@ from payloads.verdict.estimators import (
     find_quantile,
     list_measured,
 )
-from payloads.verdict.features.models import CATALOGUE_SYSTEM, Sources
-from payloads.verdict.peers import Night
+from payloads.verdict.features.models import CATALOGUE_SYSTEM, SourceFeatures
+from payloads.verdict.peers import NightTable
 from payloads.verdict.signals.expected_background import predict_from_rows
 from payloads.verdict.star_shapes import has_rings, has_trails
 from payloads.verdict.table import FEW_SOURCES, LOST_STAR_FRACTION, MIN_USUAL_STARS, Mask
@@ -49,10 +49,10 @@ class CountSignals:
         Whether its sources are sharper than this camera's stars can be.
     """
 
-    def __init__(self, night: Night, *, excused_factor: float) -> None:
+    def __init__(self, night: NightTable, *, excused_factor: float) -> None:
         self._night = night
         self._excused_factor = excused_factor
-        self._sources = night.features.sources or Sources(n_sources=0, n_stars=0)
+        self._sources = night.features.sources or SourceFeatures(n_sources=0, n_stars=0)
         self._similar = night.peers.comparable & night.peers.similar_length
 
         electronics = night.features.electronics

@@ -17,13 +17,15 @@ from payloads.verdict.estimators import (
     find_best_lasting,
     find_median,
 )
-from payloads.verdict.peers import Night
+from payloads.verdict.peers import NightTable
 from payloads.verdict.table import Mask
 
 MOON_EXPONENT = 1.5
 """Power of the predicted growth of moonlight that is allowed, because haze scatters more of it than the model has."""
 HOURLY_SKY_GROWTH, HOURLY_GROWTH_WITHOUT_MOON = 1.15, 3.0
 """Factor by which airglow and light pollution may grow in an hour, and the factor if the moon's position is unknown."""
+MIN_STEP_RATIO = 1.5
+"""Growth of the variance from one exposure to the next, beyond that of the passing time, that counts as a step."""
 OTHER_FIELD_RATIO = 3.0
 """Factor by which another field may raise the background and its variance, through faint nebulae or a town's light."""
 MIN_WIDENING = 1.05
@@ -48,7 +50,7 @@ def find_growth(value: float | Array, other: float | Array) -> Array:
     return np.asarray(np.fmax(value / other, 1.0))
 
 
-def predict_variance_at_level(night: Night) -> Array:
+def predict_variance_at_level(night: NightTable) -> Array:
     """Return the largest variance that the exposure's level explains, given the background of each row.
 
     It is NaN if that level is unknown, because any variance may then be that of the sky.
@@ -70,7 +72,7 @@ def predict_variance_at_level(night: Night) -> Array:
     return np.asarray(np.fmax(with_flat_errors, with_photon_noise))
 
 
-def _allow_sky_growth(night: Night) -> Array:
+def _allow_sky_growth(night: NightTable) -> Array:
     """Return the factor by which the moon, the airmass and the passing time may have brightened the sky of each row."""
     table = night.table
     from_moon = find_growth(night.own(table.moon_ratio), table.moon_ratio) ** MOON_EXPONENT
@@ -80,10 +82,31 @@ def _allow_sky_growth(night: Night) -> Array:
     is_moon_known = table.moon_ratio * night.own(table.moon_ratio) > 0
     hourly = np.where(is_moon_known, HOURLY_SKY_GROWTH, HOURLY_GROWTH_WITHOUT_MOON)
     from_time = hourly ** np.minimum(hours, 24.0)
+    if (step := _find_lasting_step(night)) is not None:
+        # The sky has been seen to jump. So only the time until then, and its growth since then, explain anything.
+        until_step = hourly ** (np.abs(table.begin_s - table.begin_s[step]) / 3600.0)
+        since_step = find_growth(night.own(table.noise_e), table.noise_e[step]) ** 2
+        from_time[:step] = np.fmin(from_time, until_step * since_step)[:step]
     return np.asarray(from_moon * (from_airmass * from_time))
 
 
-def _allow_crowding(night: Night) -> Array:
+def _find_lasting_step(night: NightTable) -> int | None:
+    """Return the first row at which the sky of this field has jumped up, and has not fallen halfway back since."""
+    table, peers = night.table, night.peers
+    earlier = np.flatnonzero(peers.repeats & peers.same_system & peers.earlier & (table.noise_e * table.begin_s > 0))
+    if len(earlier) < 2:
+        return None
+    variance = table.noise_e[[*earlier, night.index]] ** 2
+    lowest_from_here = np.minimum.accumulate(variance[::-1])[::-1]
+
+    before, after = variance[:-2], variance[1:-1]
+    hours = np.diff(table.begin_s[earlier]) / 3600.0
+    is_step = after > MIN_STEP_RATIO * HOURLY_GROWTH_WITHOUT_MOON ** np.minimum(hours, 24.0) * before
+    is_step &= lowest_from_here[1:-1] > np.sqrt(before * after)
+    return int(earlier[1:][is_step][0]) if is_step.any() else None
+
+
+def _allow_crowding(night: NightTable) -> Array:
     """Return the factor by which faint stars add more to the variance than in each row, through the field or the seeing."""
     table = night.table
     may_have_grown = ~night.peers.same_field | (night.own(table.star_size) > MIN_WIDENING * table.star_size)
@@ -91,7 +114,7 @@ def _allow_crowding(night: Night) -> Array:
     return find_growth(night.own(table.crowding), crowding)
 
 
-def predict_from_rows(night: Night) -> Prediction[Array]:
+def predict_from_rows(night: NightTable) -> Prediction[Array]:
     """Return the background that each row of this field predicts."""
     table = night.table
     longer = find_growth(night.own(table.exposure_time_s), table.exposure_time_s)
@@ -106,14 +129,14 @@ def predict_from_rows(night: Night) -> Prediction[Array]:
     return Prediction(level_e, variance, variance_at_level)
 
 
-def predict_background(night: Night, calibs: Mask) -> Prediction[float]:
+def predict_background(night: NightTable, calibs: Mask) -> Prediction[float]:
     """Return the highest values of `predict_from_rows` that are no fault; NaN if no exposure with intact stars has any.
 
     Only the rows ``calibs``, whose calibs are comparable, count.
     """
     table = night.table
     peers = night.peers
-    rows = peers.comparable & calibs & peers.undimmed & (table.is_damaged == 0)
+    rows = peers.comparable & calibs & peers.undimmed & night.is_intact
     rows &= table.fwhm * table.noise_e * night.own(table.noise_e) > 0
     if not rows.any():
         return Prediction(math.nan, math.nan, math.nan)

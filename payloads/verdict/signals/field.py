@@ -9,7 +9,7 @@ from payloads.verdict.baselines import BaselineQuantity
 from payloads.verdict.estimators import MIN_BASELINE_EXPOSURES, N_LASTING_EXPOSURES
 from payloads.verdict.features.models import Region, RegionKind
 from payloads.verdict.optics import has_optical_design
-from payloads.verdict.peers import Night
+from payloads.verdict.peers import NightTable
 from payloads.verdict.requirements import Thresholds
 from payloads.verdict.signals.sky import SkySignals
 from payloads.verdict.signals.usual import UsualValues
@@ -35,7 +35,7 @@ class FieldSignals:
         The fraction of the expected field that is neither a missing or faulty CCD nor a faulty amplifier.
     """
 
-    def __init__(self, night: Night, usual: UsualValues, sky: SkySignals, thresholds: Thresholds) -> None:
+    def __init__(self, night: NightTable, usual: UsualValues, sky: SkySignals, thresholds: Thresholds) -> None:
         self._night = night
         self._usual = usual
         self._sky = sky
@@ -55,7 +55,8 @@ class FieldSignals:
         amplifiers, wrong_ccds = set().union(*self.faulty_amplifiers.values()), electronics.wrong_pixels
         n_faulty = sum(name.partition(" ")[0] not in wrong_ccds for name in amplifiers)
         faulty_fraction = min(n_faulty / max(electronics.n_amplifiers, 1), 1.0)
-        n_lost_ccds = len(electronics.missing) + len(wrong_ccds) + faulty_fraction * electronics.n_results
+        n_represented = electronics.n_results + electronics.n_deferred
+        n_lost_ccds = len(electronics.missing) + len(wrong_ccds) + faulty_fraction * n_represented
         return 1.0 - n_lost_ccds / max(electronics.n_expected, 1)
 
     def _is_abnormal(self, kind: RegionKind, region: Region) -> bool:
@@ -130,7 +131,8 @@ class FieldSignals:
 
         in_regions = sum(region.unusable for region in self.regions.values())
         unusable = clamp(in_regions, self._sky.shadow.dark_fraction, 1.0)
-        return max(self.working_fraction - unusable * electronics.n_measured / electronics.n_expected, 0.0)
+        n_represented = electronics.n_measured + electronics.n_deferred
+        return max(self.working_fraction - unusable * n_represented / electronics.n_expected, 0.0)
 
     @property
     def repeated_exposure(self) -> int | None:

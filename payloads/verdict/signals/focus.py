@@ -7,7 +7,7 @@ from itertools import takewhile
 
 import numpy as np
 
-from payloads.focus.advice import Advice, advise
+from payloads.focus.advice import FocuserAdvice, advise
 from payloads.focus.learning import SHARP_RATIO, learn_focus_model
 from payloads.focus.night import NightFocus
 from payloads.focus.recognition import Sweep
@@ -20,7 +20,7 @@ from payloads.verdict.estimators import (
     measure_jitter,
 )
 from payloads.verdict.focus_points import may_be_in_sweep, read_focus_points, read_focuser_unit
-from payloads.verdict.peers import Night
+from payloads.verdict.peers import NightTable
 from payloads.verdict.requirements import Requirement
 from payloads.verdict.star_shapes import is_out_of_focus, read_star_size
 from payloads.verdict.table import Mask
@@ -46,7 +46,7 @@ class FocusSignals:
         this size, and their medians. Otherwise 0 and NaN.
     """
 
-    def __init__(self, night: Night, fwhm_requirement: Requirement | None) -> None:
+    def __init__(self, night: NightTable, fwhm_requirement: Requirement | None) -> None:
         self._night = night
         table = night.table
         setup = night.features.setup
@@ -116,7 +116,7 @@ class FocusSignals:
         return night.sweep_by_exposure.get(self._night.features.exposure_id)
 
     @property
-    def advice(self) -> Advice | None:
+    def advice(self) -> FocuserAdvice | None:
         """Where the night's exposures say that the focuser should be; None without a focuser, and within a sweep."""
         features = self._night.features
         has_focuser = features.setup.focus_position_mm is not None and not features.setup.has_hexapod

@@ -16,7 +16,7 @@ from payloads.verdict.estimators import (
     find_quantile,
 )
 from payloads.verdict.features.models import CATALOGUE_SYSTEM, Estimate, RegionKind
-from payloads.verdict.peers import CLEARLY_FAINTER_MAG, MAX_RECENT_S, Night
+from payloads.verdict.peers import CLEARLY_FAINTER_MAG, MAX_RECENT_S, NightTable
 from payloads.verdict.requirements import Thresholds
 from payloads.verdict.signals.earlier_nights import N_THROUGHPUT_NIGHTS, find_throughput_decline
 from payloads.verdict.signals.expected_background import find_growth
@@ -60,16 +60,19 @@ class LightSignals:
     extinction
         The dimming of the median star relative to that [mag], without the light that a motion has displaced; None if it
         is too uncertain.
+    filter_step_mag
+        The light that a filter takes which no header names, relative to the field's brightest night; otherwise 0.
     uniform_extinction
         The same in the unaffected part of the field, to which the losses of regions are relative.
     """
 
-    def __init__(self, night: Night, sky: SkySignals, field: FieldSignals, thresholds: Thresholds) -> None:
+    def __init__(self, night: NightTable, sky: SkySignals, field: FieldSignals, thresholds: Thresholds) -> None:
         self._night = night
         self._sky = sky
         self._field = field
         self._thresholds = thresholds
         self._rows = night.peers.same_setup & night.peers.same_system
+        self.filter_step_mag = night.own(night.table.filter_step_mag)
 
         photometry = night.features.photometry
         self.has_catalogue = photometry is not None and photometry.system == CATALOGUE_SYSTEM
@@ -83,7 +86,7 @@ class LightSignals:
 
     def _find_clear_level(self) -> Baseline | None:
         table = self._night.table
-        intact = self._rows & (table.is_damaged == 0)
+        intact = self._rows & self._night.is_intact
         values = table.dimming_mag[intact]
         errors = table.dimming_error_mag[intact]
         if self.has_catalogue:

@@ -15,7 +15,7 @@ from payloads.verdict.estimators import (
     list_measured,
 )
 from payloads.verdict.features.models import Background
-from payloads.verdict.peers import Night
+from payloads.verdict.peers import NightTable
 from payloads.verdict.signals.earlier_nights import find_usual_sky_excess
 from payloads.verdict.signals.expected_background import find_growth, predict_background, predict_variance_at_level
 from payloads.verdict.signals.usual import UsualValues
@@ -75,7 +75,7 @@ class SkySignals:
         variance beyond what its level explains.
     """
 
-    def __init__(self, night: Night, usual: UsualValues) -> None:
+    def __init__(self, night: NightTable, usual: UsualValues) -> None:
         self._night = night
         self._usual = usual
         table = night.table

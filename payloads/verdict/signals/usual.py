@@ -17,7 +17,7 @@ from payloads.verdict.estimators import (
     Baseline,
     measure_scatter,
 )
-from payloads.verdict.peers import Night
+from payloads.verdict.peers import NightTable
 from payloads.verdict.requirements import Thresholds
 from rapid.definitions.camera.readout import Optics
 
@@ -67,7 +67,7 @@ class Deviation(NamedTuple):
 class UsualValues:
     """The baselines that apply to one exposure."""
 
-    def __init__(self, night: Night, thresholds: Thresholds) -> None:
+    def __init__(self, night: NightTable, thresholds: Thresholds) -> None:
         self._night = night
         self._thresholds = thresholds
         self.is_established = len({other.day_obs for other in night.earlier_nights}) >= MIN_ESTABLISHED_NIGHTS

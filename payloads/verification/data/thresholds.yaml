@@ -178,6 +178,14 @@ thresholds:
     error: {high: 0.5}
     reason: "The value is the difference between the quartiles of the level across the sensor, beyond what dark current explains. The glow of an amplifier covers too little of the sensor to count."
     valid_from: 1990-01-01
+  - test: ZEROS
+    kinds: [bias]
+    scope: detector
+    subjects: [exposure, master]
+    error: {high: 0.023}
+    required: []
+    reason: "The value is the fraction of pixels at zero, below which the converter cuts off. With more, the level is within twice the noise of zero, so that the mean is too high and the noise too low."
+    valid_from: 1990-01-01
   - test: PATCH
     kinds: [dark]
     scope: detector

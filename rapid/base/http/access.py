@@ -7,7 +7,8 @@ Clients that can take credentials only from a URL pass the token as the password
 
 No CORS headers are sent, so pages of other sites cannot read the responses. A change that is authenticated by the proxy
 or by basic authentication must come from a same-origin page, because browsers also attach those credentials to forms of
-other sites (cross-site request forgery).
+other sites (cross-site request forgery). A server on loopback answers only to local and configured host names, because
+another site can make its own name point to loopback (DNS rebinding).
 """
 
 import base64
@@ -63,8 +64,9 @@ class AccessSettings(FrozenModel):
         default="", description="Addresses or networks of that proxy, comma separated: 10.0.3.7, 10.1.0.0/16."
     )
     hosts: str = Field(
-        default="", description="Host names under which browsers reach the web display, comma separated; empty for any."
+        default="", description="Host names under which browsers reach the web display, comma separated."
     )
+    host: str = Field(default="", description="Address on which the server listens; empty if that is unknown.")
 
 
 @dataclass(frozen=True, slots=True)
@@ -118,6 +120,7 @@ class Access:
             raise ConfigurationError("proxy_header", f"{self._proxy_header!r} is not a header name")
         self._trusted_proxy_networks = _read_networks(settings.trusted_proxies)
         self._allowed_hosts = frozenset(name.strip().lower() for name in settings.hosts.split(",") if name.strip())
+        self._checks_all_hosts = bool(self._allowed_hosts) or (bool(settings.host) and _is_loopback(settings.host))
         if self._proxy_header and not self._trusted_proxy_networks:
             raise ConfigurationError(
                 "trusted_proxies", f"must name the proxy's addresses, or anybody could send {self._proxy_header}"
@@ -177,8 +180,8 @@ class Access:
         principal = self.authenticate(request)
         if not principal.may_change:
             raise UnauthorizedError("a change needs a token: send the header Authorization: Bearer TOKEN")
-        if principal.method == "proxy":
-            self._check_host(request, even_if_unconfigured=_bypasses_proxy(request))
+        if principal.method == "proxy" and (self._checks_all_hosts or _bypasses_proxy(request)):
+            self._check_host(request)
         if principal.method in {"proxy", "login"} and _is_cross_site(request):
             raise ForbiddenError("this request was sent by a page of another site")
         if scope := self._find_missing_scope(principal, request):
@@ -190,8 +193,8 @@ class Access:
         return self._has_token(request) or bool(self._user_name_from_proxy(request))
 
     async def check_host(self, request: Request) -> None:
-        """Raise `ForbiddenError` if allowed hosts are configured and a request without a token names another host."""
-        if self._allowed_hosts and not self._has_token(request):
+        """Raise `ForbiddenError` for an unknown host name without a token, on loopback or if names are configured."""
+        if self._checks_all_hosts and not self._has_token(request):
             self._check_host(request)
 
     def routes(self) -> APIRouter:
@@ -222,14 +225,11 @@ class Access:
         secret = extract_secret(request)
         return bool(secret) and self._find_token_owner(secret) is not None
 
-    def _check_host(self, request: Request, *, even_if_unconfigured: bool = False) -> None:
+    def _check_host(self, request: Request) -> None:
         """Refuse a request whose Host or X-Forwarded-Host header is not a configured host name of the web display.
 
-        With DNS rebinding, a page of another site could otherwise pass as same-origin. If no host names are
-        configured, the check is made only with ``even_if_unconfigured``.
+        With DNS rebinding, a page of another site could otherwise pass as same-origin.
         """
-        if not self._allowed_hosts and not even_if_unconfigured:
-            return
         for header in ("host", "x-forwarded-host"):
             name = re.sub(r":\d+$", "", request.headers.get(header, "")).lower()
             if name and name not in self._allowed_hosts and not _is_local_host(name):
@@ -332,8 +332,18 @@ def _is_local_host(host: str) -> bool:
     try:
         ipaddress.ip_address(host.strip("[]"))
     except ValueError:
-        return host in {"localhost", socket.gethostname().lower()}
+        machine = socket.gethostname().lower()
+        return host.removesuffix(".") in {"localhost", machine, f"{machine}.local"} or host.endswith(".localhost")
     return True
+
+
+def _is_loopback(address: str) -> bool:
+    """Return whether a server that listens on an address or name can be reached only from this machine."""
+    try:
+        found = socket.getaddrinfo(address, None)
+    except (OSError, UnicodeError):
+        return False
+    return all(ipaddress.ip_address(entry[4][0]).is_loopback for entry in found)
 
 
 def _bypasses_proxy(request: Request) -> bool:

@@ -11,11 +11,14 @@ import time
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Any
-from urllib.parse import unquote, urljoin, urlsplit
+from urllib.parse import urljoin, urlsplit
+from urllib.request import getproxies
 
+import requests
 import urllib3
+from requests.adapters import HTTPAdapter
 
-from rapid.base.http.site_network import find_proxy, make_ssl_context, split_credentials
+from rapid.base.http.site_network import adapt_proxy_variables, make_ssl_context, split_credentials
 from rapid.base.runtime.numbers import clamp
 from rapid.base.text.plain_text import collapse_whitespace
 from rapid.redaction import describe_server, hide_secrets, list_login_secrets, list_url_secrets
@@ -89,6 +92,30 @@ class HttpResponse:
             return None
 
 
+class _SiteAdapter(HTTPAdapter):
+    """Trusts the system's certificate authorities and the site's, where requests alone would trust one file."""
+
+    def build_connection_pool_key_attributes(self, request: Any, verify: Any, cert: Any = None) -> Any:
+        host, options = super().build_connection_pool_key_attributes(request, verify, cert)
+        return host, {**options, "ssl_context": make_ssl_context()} if host["scheme"] == "https" else options
+
+
+class _Session(requests.Session):
+    """A session that leaves logins and redirects to `HttpClient`.
+
+    requests would replace a login by one from ``.netrc``. After a redirect, it would read a body of any size, drop that of
+    a query, and pass secret headers on to another server.
+    """
+
+    def __init__(self) -> None:
+        super().__init__()
+        self.auth = lambda request: request
+        self.mount("https://", _SiteAdapter())
+
+    def get_redirect_target(self, resp: requests.Response) -> None:  # noqa: ARG002 - the name is that of requests
+        return None
+
+
 class HttpClient:
     """Sends requests to one server over persistent connections.
 
@@ -109,19 +136,10 @@ class HttpClient:
         follows_redirects: bool = False,
         max_bytes: int | None = None,
     ) -> None:
-        self._timeout = urllib3.Timeout(connect=connect_s, read=read_s)
+        self._timeout = (connect_s, read_s)
         self._max_redirects = MAX_REDIRECTS if follows_redirects else 0
         self._max_bytes = max_bytes or MAX_RESPONSE_BYTES
-        self._pools: dict[tuple[str | None, bool], urllib3.PoolManager] = {}
-
-    def _choose_pool(self, url: str, proxy: str | None) -> urllib3.PoolManager:
-        # Loading the CA certificates takes tens of milliseconds, so it is skipped for plain HTTP.
-        uses_tls = any(address.lower().startswith("https:") for address in (url, proxy or ""))
-        if (proxy, uses_tls) not in self._pools:
-            options: dict[str, Any] = {"maxsize": 2, "timeout": self._timeout, "retries": False}
-            options |= {"ssl_context": make_ssl_context()} if uses_tls else {}
-            self._pools[proxy, uses_tls] = _make_pool(proxy, options)
-        return self._pools[proxy, uses_tls]
+        self._session = _Session()
 
     def post(self, url: str, body: bytes, headers: Mapping[str, str], *, base_url: str = "") -> HttpResponse:
         """Send a POST request; see `request`."""
@@ -142,16 +160,16 @@ class HttpClient:
         site has configured, if the rest is a public route. By default the whole path and query count as secrets.
         """
         secrets = [*list_url_secrets(base_url or url), *_list_header_secrets(headers or {})]
+        secrets += [secret for proxy in getproxies().values() for secret in list_url_secrets(proxy)]
+        adapt_proxy_variables()
         try:
             url, auth_header = split_credentials(url)
             headers = {**auth_header, **(headers or {})}
             for n_redirects in range(self._max_redirects + 1):
-                proxy = find_proxy(url)
-                secrets += list_url_secrets(proxy or "")
-                response = self._choose_pool(url, proxy).request(
-                    method, url, body=body, headers=headers, redirect=False, preload_content=False
-                )
-                data = read_body(response, self._max_bytes)
+                response = self._session.request(
+                    method, url, data=body, headers=headers, timeout=self._timeout, stream=True
+                ).raw
+                data = _read_body(response, self._max_bytes)
                 if n_redirects == self._max_redirects or not (location := response.get_redirect_location()):
                     break
                 url, previous_url = urljoin(url, location), url
@@ -160,10 +178,10 @@ class HttpClient:
                 if response.status == 303:  # the result is there; after the other redirects, the service itself is
                     method, body = "GET", None
         except (urllib3.exceptions.HTTPError, OSError, ValueError) as error:
-            return HttpResponse(0, hide_secrets(f"{type(error).__name__}: {error}", secrets))
+            return HttpResponse(0, hide_secrets(_describe_failure(error), secrets))
         is_redirect = 300 <= response.status < 400
-        text = describe_redirect(response) if is_redirect else data.decode(errors="replace")
-        return HttpResponse(response.status, text, parse_retry_after(response), data, tuple(secrets))
+        text = _describe_redirect(response) if is_redirect else data.decode(errors="replace")
+        return HttpResponse(response.status, text, _parse_retry_after(response), data, tuple(secrets))
 
 
 def open_url(url: str, headers: Mapping[str, str], *, timeout_s: float, max_bytes: int | None = None) -> HttpResponse:
@@ -172,17 +190,16 @@ def open_url(url: str, headers: Mapping[str, str], *, timeout_s: float, max_byte
     return client.request("GET", url, headers=headers)
 
 
-def _make_pool(proxy: str | None, options: dict[str, Any]) -> urllib3.PoolManager:
-    if proxy is None:
-        return urllib3.PoolManager(**options)
-    address, auth_header = split_credentials(proxy, "Proxy-Authorization")
-    if not proxy.startswith("socks"):
-        tls_context = options.get("ssl_context")
-        return urllib3.ProxyManager(address, proxy_headers=auth_header, proxy_ssl_context=tls_context, **options)
-    from urllib3.contrib.socks import SOCKSProxyManager  # deferred, because few sites need it
-
-    user, password = (part and unquote(part) for part in (urlsplit(proxy).username, urlsplit(proxy).password))
-    return SOCKSProxyManager(address, username=user, password=password, **options)
+def _describe_failure(error: BaseException) -> str:
+    """Return the cause of a failed request, without the path that the errors around it quote."""
+    if isinstance(error, requests.RequestException) and isinstance(error, ValueError):
+        # Its text quotes the address, which after a redirect may have a secret that we do not know.
+        return f"{type(error).__name__}: the address or a header is not valid for HTTP"
+    while isinstance(error, requests.RequestException) and error.args and isinstance(error.args[0], Exception):
+        error = error.args[0]
+    if isinstance(error, urllib3.exceptions.MaxRetryError) and error.reason:
+        error = error.reason
+    return f"{type(error).__name__}: {error}"
 
 
 def _is_same_server(url: str, target: str) -> bool:
@@ -204,7 +221,7 @@ def _list_header_secrets(headers: Mapping[str, str]) -> list[str]:
     return secrets
 
 
-def read_body(response: urllib3.BaseHTTPResponse, max_bytes: int) -> bytes:
+def _read_body(response: urllib3.BaseHTTPResponse, max_bytes: int) -> bytes:
     """Return the body of a response. Raises `OSError` if it is too large or arrives too slowly."""
     data, deadline_s = bytearray(), time.monotonic() + RESPONSE_TIMEOUT_S
     while chunk := response.read1(1 << 16, decode_content=True):
@@ -221,13 +238,13 @@ def is_web_page(text: str) -> bool:
     return text.lstrip("\ufeff \t\r\n").startswith("<")
 
 
-def describe_redirect(response: urllib3.BaseHTTPResponse) -> str:
+def _describe_redirect(response: urllib3.BaseHTTPResponse) -> str:
     """Describe a redirect that is not followed. The path is left out, because it may be the successor of a secret one."""
     location = response.headers.get("Location", "")
     return f"the address redirects to {describe_server(location) if '://' in location else 'another path'}"
 
 
-def parse_retry_after(response: urllib3.BaseHTTPResponse) -> float | None:
+def _parse_retry_after(response: urllib3.BaseHTTPResponse) -> float | None:
     """Return the delay that a server requests with Retry-After [s], or None."""
     text = response.headers.get("Retry-After")
     try:

@@ -1,6 +1,5 @@
 """Apply the observatory's proxies and certificate authorities from the environment, and handle credentials in URLs."""
 
-import ipaddress
 import os
 import ssl
 from base64 import b64encode
@@ -34,48 +33,11 @@ def _load_context(paths: tuple[str, ...]) -> ssl.SSLContext:
     return context
 
 
-def find_proxy(url: str) -> str | None:
-    """Return the proxy for a URL from ``http_proxy``, ``https_proxy`` or ``all_proxy``, unless ``no_proxy`` exempts it."""
-    parts = urlsplit(url)
-    proxy = _read_proxy_variable(parts.scheme) or _read_proxy_variable("all")
-    exemptions = (entry.strip().lower() for entry in _read_proxy_variable("no").split(","))
-    if not proxy or any(_is_exempt(parts.hostname or "", parts.port, entry) for entry in exemptions):
-        return None
-    return complete_proxy_url(proxy)
-
-
-def complete_proxy_url(proxy: str) -> str:
-    """Return the URL of a proxy with a scheme that urllib3 knows. Desktops write ``socks://`` for SOCKS 5.
-
-    Examples
-    --------
-    >>> complete_proxy_url("proxy:3128"), complete_proxy_url("socks://proxy:1080/")
-    ('http://proxy:3128', 'socks5h://proxy:1080/')
-    """
-    scheme, separator, address = proxy.partition("://")
-    return (
-        f"{'socks5h' if scheme.lower() == 'socks' else scheme.lower()}://{address}" if separator else f"http://{proxy}"
-    )
-
-
-def _read_proxy_variable(kind: str) -> str:
-    """Return ``KIND_proxy``. As in curl, the name in lower case has precedence, even if its value is empty."""
-    return os.environ.get(f"{kind}_proxy", os.environ.get(f"{kind.upper()}_PROXY", "")).strip()
-
-
-def _is_exempt(host: str, port: int | None, entry: str) -> bool:
-    """Return whether an entry of ``no_proxy`` covers a server: ``*``, its host or a domain of it, or its network."""
-    domain = entry.lstrip("*.")
-    is_named = bool(domain) and any(f".{name}".endswith(f".{domain}") for name in (host, f"{host}:{port}"))
-    return entry == "*" or is_named or _is_in_network(host, entry.strip("[]"))
-
-
-def _is_in_network(host: str, network: str) -> bool:
-    """Return whether a host is an address in a network such as ``10.0.0.0/8``, a form that clusters put in ``no_proxy``."""
-    try:
-        return ipaddress.ip_address(host) in ipaddress.ip_network(network, strict=False)
-    except ValueError:
-        return False
+def adapt_proxy_variables() -> None:
+    """Give the proxies in the environment a scheme that requests knows. Desktops write ``socks://`` for SOCKS 5."""
+    for name, proxy in list(os.environ.items()):
+        if name.lower().endswith("_proxy") and proxy.startswith("socks://"):
+            os.environ[name] = proxy.replace("socks", "socks5h", 1)
 
 
 def split_credentials(url: str, header: str = "Authorization") -> tuple[str, dict[str, str]]:

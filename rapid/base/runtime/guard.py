@@ -8,7 +8,7 @@ from collections.abc import Callable
 from concurrent.futures import wait
 from typing import ParamSpec, TypeVar
 
-from rapid.base.runtime.progress import Progress, Stage
+from rapid.base.runtime.progress import Stage, StageProgress
 from rapid.base.runtime.threads import start_in_thread
 from rapid.errors import RapidError, StoreError
 
@@ -49,7 +49,7 @@ class Guard:
     def __init__(self, title: str, plugin: object = None) -> None:
         self.title = title
         self.time_limit_s = float(getattr(plugin, "time_limit_s", DEFAULT_TIME_LIMIT_S))
-        self.progress = Progress(Stage.PLUGINS, title, silence_s=MAX_FAILURE_GAP_S)
+        self.progress = StageProgress(Stage.PLUGINS, title, silence_s=MAX_FAILURE_GAP_S)
         self._n_timeouts = 0
         self._paused_until_s = -math.inf
 

@@ -21,7 +21,7 @@ from rapid.base.runtime.offline import keep_astropy_offline
 from rapid.base.runtime.process_start import SINGLE_THREAD_ENV, end_startup
 from rapid.base.runtime.reply_timeout import reply_timeout
 from rapid.base.runtime.stack_dumps import dump_stacks_on_signal
-from rapid.base.runtime.standby import Command, Standby, take_standby
+from rapid.base.runtime.standby import ModuleCommand, Standby, take_standby
 from rapid.errors import RapidError, Retry
 
 SECRET_VARIABLES = (
@@ -216,7 +216,7 @@ class LineProcess:
             self._request_pipe, _ = await loop.connect_write_pipe(asyncio.Protocol, os.fdopen(our_end, "wb"))
             if (standby := take_standby()) is not None:
                 standby.start(
-                    Command(self._module, [str(reply_end)], env), {0: request_end, 2: 2, reply_end: reply_end}
+                    ModuleCommand(self._module, [str(reply_end)], env), {0: request_end, 2: 2, reply_end: reply_end}
                 )
                 self._process = _ForkedChild(standby)
             else:

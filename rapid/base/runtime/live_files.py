@@ -6,7 +6,7 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import Generic, TypeVar
 
-from rapid.base.runtime.progress import Progress, Stage
+from rapid.base.runtime.progress import Stage, StageProgress
 from rapid.errors import ConfigurationError
 
 T = TypeVar("T")
@@ -27,7 +27,7 @@ class LiveFiles(Generic[T]):
         self._setting, self._parse = setting, parse
         self._versions: dict[Path, tuple[int, int, int]] = {}
         self._contents: dict[Path, T] = {}
-        self._mistakes = Progress(Stage.FILES, f"file of {setting}", silence_s=math.inf)
+        self._mistakes = StageProgress(Stage.FILES, f"file of {setting}", silence_s=math.inf)
         self._lock = threading.Lock()
 
     def read(self, path: Path) -> T:

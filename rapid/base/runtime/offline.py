@@ -8,13 +8,11 @@ Only our own commands and their child processes do this. A script that imports o
 """
 
 import sys
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from importlib.abc import MetaPathFinder
 from importlib.machinery import ModuleSpec, PathFinder
 from types import ModuleType
 from typing import Any, cast
-
-from rapid.base.runtime.former_names import call_after_import
 
 IERS_MODULE = "astropy.utils.iers.iers"
 
@@ -28,7 +26,20 @@ class _IersModuleFinder(MetaPathFinder):
         """Return a spec of the IERS module that disables its downloads, and None for other modules."""
         del target
         spec = PathFinder.find_spec(fullname, path) if fullname == IERS_MODULE else None
-        return None if spec is None else call_after_import(spec, _disable_downloads)
+        return None if spec is None else _call_after_import(spec, _disable_downloads)
+
+
+def _call_after_import(spec: ModuleSpec, action: Callable[[ModuleType], None]) -> ModuleSpec:
+    """Return a module spec whose loader runs the module unchanged, and then passes it to ``action``."""
+    loader: Any = spec.loader
+    execute = loader.exec_module
+
+    def exec_module(module: ModuleType) -> None:
+        execute(module)
+        action(module)
+
+    loader.exec_module = exec_module
+    return spec
 
 
 def _disable_downloads(iers_module: ModuleType) -> None:

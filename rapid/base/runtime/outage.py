@@ -19,7 +19,7 @@ from weakref import WeakSet
 
 from rapid.base.runtime.backoff import backoff_delays, wait_for_event
 from rapid.base.runtime.lazy_modules import lazy_module
-from rapid.base.runtime.progress import Progress, Stage
+from rapid.base.runtime.progress import Stage, StageProgress
 from rapid.errors import RapidError, StoreError
 
 if TYPE_CHECKING:
@@ -80,7 +80,7 @@ class Outage:
         stage: Stage = Stage.BACKGROUND,
     ) -> None:
         self.n_failed = 0
-        self.progress = Progress(stage, silence_s=max(MAX_ATTEMPT_S, 2 * longest_s))
+        self.progress = StageProgress(stage, silence_s=max(MAX_ATTEMPT_S, 2 * longest_s))
         self._message = what
         self._stop = stop or asyncio.Event()
         self._errors = errors
@@ -114,10 +114,6 @@ class Outage:
         self.progress.fail(error, waited_s=time.monotonic() - self._started_s)
         await wait_for_event(self._stop, next(self._delays))
         self._last_backoff_s = time.monotonic()
-
-    # Former names, which plugins in other packages may use.
-    over = record_success
-    pause = back_off
 
     def _is_logged_elsewhere(self) -> bool:
         # A cancelled task leaves its outage registered for a while, so only recently active ones count.

@@ -13,7 +13,7 @@ from importlib.util import find_spec
 from pathlib import Path
 from typing import Any
 
-from rapid.base.runtime.progress import Progress, Stage
+from rapid.base.runtime.progress import Stage, StageProgress
 from rapid.errors import ConfigurationError, NotFoundError
 
 __all__ = [
@@ -24,7 +24,6 @@ __all__ = [
     "FORMATS",
     "GATHER_STEPS",
     "PAYLOADS",
-    "list_entry_points",
 ]
 
 # Names of the entry-point groups.
@@ -36,7 +35,7 @@ ALERT_CHANNELS = "rapid.alert_channels"  # ways to send alert notifications
 DESTINATIONS = "rapid.destinations"  # external systems to which results are published
 GATHER_STEPS = "rapid.gather_steps"  # steps that run on the combined results of an exposure's detectors
 
-_unusable: dict[tuple[str, str], Progress] = {}
+_unusable: dict[tuple[str, str], StageProgress] = {}
 
 
 @lru_cache(maxsize=1)
@@ -80,7 +79,7 @@ def load_entry(group: str, name: str) -> Any:
 def report_unusable(group: str, name: str, reason: str) -> ConfigurationError:
     """Record for the findings that a plugin cannot be used, and return an error that says so."""
     title = f"{_name_kind(group)} {name}"
-    _unusable.setdefault((group, name), Progress(Stage.PLUGINS, title, silence_s=math.inf)).fail(reason)
+    _unusable.setdefault((group, name), StageProgress(Stage.PLUGINS, title, silence_s=math.inf)).fail(reason)
     return ConfigurationError(title, reason)
 
 

@@ -1,6 +1,6 @@
 """Record how the real operations of this process advance: which of them wait, and how they have failed.
 
-`rapid.system.role_monitor` publishes the reports, and `rapid.board.health.findings` says what they mean.
+`rapid.system.role_monitor` publishes the reports, and `rapid.coordination.health.findings` says what they mean.
 """
 
 import threading
@@ -77,7 +77,7 @@ class _Item:
     error: str = ""
 
 
-_registry: "WeakSet[Progress]" = WeakSet()
+_registry: "WeakSet[StageProgress]" = WeakSet()
 _lock = threading.Lock()
 
 
@@ -88,7 +88,7 @@ def describe_failure(error: Exception | str) -> str:
     return str(error).partition("\n")[0][:MAX_ERROR_LENGTH]
 
 
-class Progress:
+class StageProgress:
     """The items of one stage whose attempts are running or have failed. It is thread-safe.
 
     Parameters
@@ -184,7 +184,7 @@ class Progress:
             return StageReport(self.stage, round(max(waits_s), 1), source, oldest.error, len(states))
 
 
-def list_progress() -> list[Progress]:
+def list_progress() -> list[StageProgress]:
     """Return all records of this process."""
     with _lock:
         return list(_registry)

@@ -23,6 +23,8 @@ from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import IO, NamedTuple, NoReturn
 
+from setproctitle import setproctitle
+
 from rapid.base.runtime.process_start import SINGLE_THREAD_ENV
 from rapid.base.text.json_text import encode_json
 
@@ -36,7 +38,7 @@ is_enabled = True
 _idle: list["Standby"] = []
 
 
-class Command(NamedTuple):
+class ModuleCommand(NamedTuple):
     """The command ``python -m MODULE ARGUMENTS`` with its environment, and how many standbys it forks for itself."""
 
     module: str
@@ -59,7 +61,7 @@ class Standby:
             if self.pid == 0:
                 _run_standby(childs_end)
 
-    def start(self, command: Command, files: Mapping[int, int]) -> None:
+    def start(self, command: ModuleCommand, files: Mapping[int, int]) -> None:
         """Run a command. ``files`` maps the numbers of its files to descriptors of this process."""
         with self._connection as connection:
             socket.send_fds(connection, [b" "], list(files.values()))
@@ -158,7 +160,7 @@ def _run_standby(connection: socket.socket) -> NoReturn:
         while _idle:
             _idle.pop()._connection.close()
         _drop_inherited_files(keep=connection.fileno())
-        _set_title(["rapid", "standby"])
+        setproctitle("rapid standby")
         if (command := _receive_command(connection)) is not None:
             fork_standbys(command.n_standbys)
             signal.signal(signal.SIGINT, signal.default_int_handler)
@@ -183,14 +185,14 @@ def _drop_inherited_files(*, keep: int) -> None:
         os.dup2(null, descriptor, inheritable=descriptor < 2)
 
 
-def _receive_command(connection: socket.socket) -> Command | None:
+def _receive_command(connection: socket.socket) -> ModuleCommand | None:
     """Wait for a command, and give this process its files, environment and arguments. Return None if none will come."""
     with connection, connection.makefile() as stream:
         _, received, _, _ = socket.recv_fds(connection, 1, MAX_FILES)
         if not received:
             return None
         fields, numbers = json.load(stream)
-    command = Command(*fields)
+    command = ModuleCommand(*fields)
     if command.has_own_session:
         os.setsid()
     # Move the files out of the way first, because one may have arrived under the number that another should get.
@@ -208,16 +210,6 @@ def _receive_command(connection: socket.socket) -> Command | None:
         with contextlib.suppress(KeyError, ValueError, AttributeError):  # it is not set, or this is not glibc
             ctypes.CDLL(None).mallopt(parameter, int(os.environ[name]))
     sys.argv = [command.module, *command.arguments]
-    _set_title(sys.argv)
+    setproctitle(" ".join(sys.argv))
     sys.modules.pop(command.module if command.module != "rapid" else "", None)  # runpy warns about an imported module
     return command
-
-
-def _set_title(words: Sequence[str]) -> None:
-    """Show these words in ``ps`` instead of the parent's command line, as far as they fit into its space."""
-    with contextlib.suppress(OSError, ValueError):
-        # The fields arg_start and arg_end of proc_pid_stat(5).
-        start, end = map(int, Path("/proc/self/stat").read_bytes().rpartition(b")")[2].split()[45:47])
-        with Path("/proc/self/mem").open("r+b", buffering=0) as memory:
-            memory.seek(start)
-            memory.write("\0".join(words).encode()[: end - start - 1].ljust(end - start, b"\0"))

@@ -1,16 +1,8 @@
 """Undo what editors, word processors and web pages do to text when it is saved or copied."""
 
-import codecs
+import json
 import re
 import unicodedata
-
-_BYTE_ORDER_MARKS = (
-    (codecs.BOM_UTF8, "utf-8-sig"),
-    (codecs.BOM_UTF32_LE, "utf-32"),  # before UTF-16, whose mark it begins with
-    (codecs.BOM_UTF32_BE, "utf-32"),
-    (codecs.BOM_UTF16_LE, "utf-16"),
-    (codecs.BOM_UTF16_BE, "utf-16"),
-)
 
 ZERO_WIDTH_CHARACTERS = dict.fromkeys(map(ord, "\u200b\u200c\u2060\ufeff"))
 """Translation table that deletes zero-width characters. A byte-order mark inside a text comes from concatenated files."""
@@ -30,16 +22,15 @@ CURLY_QUOTES = {
 
 
 def decode(data: bytes) -> str:
-    """Return text without its byte-order mark.
+    """Return a text in UTF-8, UTF-16 or UTF-32, without its byte-order mark.
 
     Raises
     ------
     ValueError
-        Raised for bytes that are not UTF-8 and have no byte-order mark; the message names the line.
+        Raised for other bytes; the message names the line.
     """
-    encoding = next((name for mark, name in _BYTE_ORDER_MARKS if data.startswith(mark)), "utf-8")
     try:
-        text = data.decode(encoding)
+        text = data.decode(json.detect_encoding(data))
     except UnicodeDecodeError as error:
         line = data[: error.start].count(b"\n") + 1
         raise ValueError(f"line {line} is not UTF-8 text; save the file as UTF-8") from None

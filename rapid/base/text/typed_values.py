@@ -13,7 +13,7 @@ from types import NoneType, UnionType
 from typing import Annotated, Any, Literal, NamedTuple, Union, get_args, get_origin
 
 import yaml
-from pydantic import AliasChoices, BaseModel, SecretStr
+from pydantic import BaseModel, SecretStr
 
 Location = tuple[str | int, ...]
 
@@ -79,14 +79,11 @@ def _list_types(annotation: Any) -> tuple[Any, ...]:
 
 @cache
 def _list_slots(model: type[BaseModel]) -> dict[str, _Slot]:
-    """Return the slots of a model's fields, under every name that they may be given."""
-    slots = {}
-    for name, field in model.model_fields.items():
-        alias = field.validation_alias
-        for spelling in (name, *(alias.choices if isinstance(alias, AliasChoices) else [alias])):
-            if isinstance(spelling, str):
-                slots[spelling] = _Slot(_list_types(field.annotation), name, field.default)
-    return slots
+    """Return the slots of a model's fields, by their keys."""
+    return {
+        field.alias or name: _Slot(_list_types(field.annotation), name, field.default)
+        for name, field in model.model_fields.items()
+    }
 
 
 def _find_entry_slot(slot: _Slot, key: str, mapping: Mapping[Any, Any]) -> _Slot:

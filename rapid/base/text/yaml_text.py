@@ -6,13 +6,9 @@ from typing import Any
 
 import yaml
 
+from rapid.base.text.former_keys import list_spellings
 from rapid.base.text.pasted_text import normalize_text, strip_quotes
 from rapid.base.text.yaml_slips import find_slips
-
-try:
-    from yaml import CSafeLoader as _SafeLoader
-except ImportError:  # PyYAML was built without libyaml
-    from yaml import SafeLoader as _SafeLoader  # type: ignore[assignment]
 
 MAX_DEPTH = 64
 """Maximum nesting depth of a YAML file. The packaged files have at most eight levels."""
@@ -36,7 +32,7 @@ class AmbiguousYamlError(yaml.MarkedYAMLError):
     """The text is valid YAML, but probably does not mean what its author intended."""
 
 
-class _Loader(_SafeLoader):
+class _Loader(yaml.CSafeLoader):
     """Safe YAML without repeated keys, in which 023, 12:30 and ON stay as written, not 19, 750 and true."""
 
     yaml_implicit_resolvers = {  # noqa: RUF012 - the base class does not declare it as a ClassVar
@@ -72,7 +68,7 @@ _Loader.add_implicit_resolver(
 def _check_depth(text: str) -> None:
     """Refuse excessive nesting before the loader recurses into it, because libyaml does not limit its stack."""
     depth = 0
-    for event in yaml.parse(text, Loader=_SafeLoader):
+    for event in yaml.parse(text, Loader=yaml.CSafeLoader):
         if isinstance(event, yaml.CollectionStartEvent):
             depth += 1
             if depth > MAX_DEPTH:
@@ -152,7 +148,8 @@ def find_node_line(node: yaml.Node | None, location: Sequence[int | str]) -> int
     line = None
     for part in location:
         if isinstance(node, yaml.MappingNode):
-            entry = next(((key, value) for key, value in node.value if str(key.value) == str(part)), None)
+            entries = {str(key.value): (key, value) for key, value in node.value}
+            entry = next((entries[name] for name in list_spellings(str(part)) if name in entries), None)
             if entry is None:
                 break
             line, node = entry[0].start_mark.line + 1, entry[1]

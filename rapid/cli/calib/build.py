@@ -18,7 +18,7 @@ from rapid.definitions.exposure.times import tai_minus_utc
 from rapid.errors import ConfigurationError, RapidError
 
 if TYPE_CHECKING:
-    from rapid.board.requests.answers import CalibAnswer
+    from rapid.coordination.requests.answers import CalibAnswer
 
 DEADLINE_S = 4 * 3600.0
 """Timeout of a build [s]. It is enough for twenty exposures of a whole focal plane, even if a night's jobs go first."""
@@ -61,8 +61,8 @@ def build(
     A calib that passes is certified, and one that fails is stored as rejected. The exit status is 0 if it is certified,
     1 if it is not, and 3 after a timeout.
     """
-    from rapid.board.requests.models import Combine, RequestState
     from rapid.client import make_spec
+    from rapid.coordination.requests.models import Combine, RequestState
 
     if kind not in CALIB_KINDS:
         raise ConfigurationError("kind", f"{kind!r} is not one of {', '.join(CALIB_KINDS)}")
@@ -97,7 +97,7 @@ def build(
 
 
 def _is_certified(result: "CalibAnswer") -> bool:
-    return result.passed and not RECERTIFY_COMMANDS.keys() & set(result.states.values())
+    return result.passed and set(result.states.values()) <= {"certified"}
 
 
 def _format_result(result: "CalibAnswer") -> str:
@@ -105,10 +105,8 @@ def _format_result(result: "CalibAnswer") -> str:
     lines = [
         f"{result.kind} of {pluralize(result.inputs, 'exposure')}, {pluralize(result.calib_ids, 'detector')}, {pluralize(result.n_amps, 'amplifier')}: {outcome_text}"
     ]
-    # An unconfirmed calib is stored as rejected, but may be in use. Its reason follows instead of that state.
-    states = {name: f" {state}" for name, state in result.states.items() if name not in result.not_tested}
     lines += [
-        f"  {name}: {calib_id}{states.get(name, '')}"
+        f"  {name}: {calib_id} {result.states.get(name, '')}".rstrip()
         for name, calib_id in list(result.calib_ids.items())[:MAX_LINES_SHOWN]
     ]
     for failure in result.failures[:MAX_LINES_SHOWN]:

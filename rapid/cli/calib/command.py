@@ -21,7 +21,6 @@ from payloads.verification.thresholds import check_detector_names, load_threshol
 from rapid.base.text.plain_text import one_line
 from rapid.base.text.plurals import pluralize
 from rapid.base.text.tables import format_table
-from rapid.board.requests.calib_actions import ACTION_BY_STATE
 from rapid.cli.calib.build import DEADLINE_S as DEADLINE_S
 from rapid.cli.calib.build import MAX_LINES_SHOWN, build, import_calibs
 from rapid.cli.calib.redo import affected, exclude, redo
@@ -32,6 +31,7 @@ from rapid.cli.output import print_json, print_note
 from rapid.cli.request import EXIT_NOT_DONE
 from rapid.cli.shared_options import CommandGroup
 from rapid.cli.stores import DataStores, LiveStores, Stores, whoami
+from rapid.coordination.requests.calib_actions import ACTION_BY_STATE
 from rapid.definitions.calib_admission import COMPARED_KINDS, Standing
 from rapid.definitions.calib_kinds import CALIB_KINDS
 from rapid.errors import ConfigurationError, NotFoundError
@@ -89,7 +89,7 @@ def verify(
     The thresholds are those that are valid on the calib's observing day. The calib's state does not change. The exit
     status is 0 if all pass, otherwise 1.
     """
-    from rapid.board.requests.calibs import verify_calibs
+    from rapid.coordination.requests.calibs import verify_calibs
 
     what = [item for name in what for item in _resolve_unless_calib(name, stores)]
     exposure_ids = [int(name) for name in what if name.isdecimal()]
@@ -129,7 +129,7 @@ def _verify_exposure(
     stores: Stores, exposure: int, *, pipeline: str, run: str, show_passed: bool
 ) -> tuple[dict[str, Any], list[str], bool]:
     """Return the verification of an exposure as a document and as lines of text, and whether it passed."""
-    from rapid.board.requests.calibs import read_verification
+    from rapid.coordination.requests.calibs import read_verification
 
     site_thresholds = stores.settings.thresholds
     if site_thresholds:
@@ -192,7 +192,7 @@ def _change_state(
     stores: Stores, ids: list[str], state: CalibState, *, by: str, reason: str, override: bool = False, as_json: bool
 ) -> None:
     """Change the state of calibs, notify the displays, and print the calibs."""
-    from rapid.board.requests.calibs import act_on_calibs
+    from rapid.coordination.requests.calibs import act_on_calibs
 
     calib_ids, action = _expand_ids(stores, ids), ACTION_BY_STATE[state]
     before = {record.calib_id: record for record in stores.results.calibs(stores.camera.name, state=None)}
@@ -230,7 +230,9 @@ def list_(
     kind: Annotated[str | None, typer.Option(help=f"Only this kind: {', '.join(CALIB_KINDS)}.")] = None,
     detector: Annotated[str | None, typer.Option(help="Only this detector: R22_S11 or 94.")] = None,
     physical_filter: Annotated[str | None, typer.Option("--filter", help="Only this filter.")] = None,
-    state: Annotated[str | None, typer.Option(help="Only this state: certified, rejected or withdrawn.")] = None,
+    state: Annotated[
+        str | None, typer.Option(help="Only this state: certified, unconfirmed, rejected or withdrawn.")
+    ] = None,
     at: Annotated[str | None, typer.Option(help="Only calibs valid at this time (TAI, ISO 8601).")] = None,
     as_of: Annotated[
         str | None, typer.Option(help="List the calibs that were certified at this past time (UTC, ISO 8601).")
@@ -264,8 +266,6 @@ def list_(
         for option, value, choices in (("kind", kind, CALIB_KINDS), ("filter", physical_filter, stores.camera.filters)):
             if value and choices and value not in choices:
                 raise ConfigurationError(option, f"{value!r} is not one of {', '.join(choices)}")
-    if selected_state is CalibState.REJECTED and not (as_json or as_of):
-        records = [record for record in records if not record.is_sound]  # An unconfirmed calib is stored as rejected.
     _print_calibs(stores, records, at=moment, as_json=as_json)
     if not as_json and not any((kind, detector, physical_filter, state, at, as_of)):
         from rapid.head.calibs.missing_calibs import explain_missing_calibs

@@ -5,12 +5,12 @@ from typing import Annotated
 import typer
 
 from rapid.base.text.plurals import pluralize
-from rapid.board.requests.models import RequestState
 from rapid.cli.exposure_names import resolve_exposure
 from rapid.cli.options import AsJson, Timeout, WaitOption
 from rapid.cli.output import print_json, print_note, print_result
 from rapid.cli.request import EXIT_NOT_DONE, wait_for_request
 from rapid.cli.stores import LiveStores, whoami
+from rapid.coordination.requests.models import RequestState
 from rapid.errors import ConfigurationError
 from rapid.stores.calibs.affected.models import AffectedCalibsAndResults
 from rapid.stores.calibs.affected.store import ProvenanceStore
@@ -38,17 +38,17 @@ def _check_calib_or_exposure(calib_id: str, exposure: str | None) -> None:
 def _format_affected(affected: AffectedCalibsAndResults) -> str:
     bad_inputs = ", ".join(map(str, (*affected.calibs, *affected.exposures)[:5]))
     lines = [f"What depends on {bad_inputs}{' and more' if len(affected.calibs) > 5 else ''}:"]
-    lines.append(pluralize(affected.derived_calibs, "affected calib"))
+    lines.append(pluralize(affected.built, "affected calib"))
     lines += [
         f"  stage {calib.stage}  {calib.calib_id:60} {calib.status:11} with {', '.join(calib.because_of[:3])}"
-        for calib in affected.derived_calibs[:MAX_LINES_SHOWN]
+        for calib in affected.built[:MAX_LINES_SHOWN]
     ]
     lines.append(f"{pluralize(affected.n_results, 'affected result')} of {pluralize(affected.n_exposures, 'exposure')}")
     lines += [
         f"  {batch.exposure}  {batch.pipeline:14} {batch.run:20} {pluralize(batch.detectors, 'detector')}"
         for batch in affected.batches[:MAX_LINES_SHOWN]
     ]
-    if len(affected.derived_calibs) > MAX_LINES_SHOWN or len(affected.batches) > MAX_LINES_SHOWN:
+    if len(affected.built) > MAX_LINES_SHOWN or len(affected.batches) > MAX_LINES_SHOWN:
         lines.append("  ... (--json prints all)")
     return "\n".join(lines)
 
@@ -124,8 +124,8 @@ def redo(
 
     Example: rapid calib redo 'LSSTCam-*-flat-r_57-20261120T200100-v1' --wait
     """
-    from rapid.board.requests.store import record_to_json
     from rapid.client import make_spec
+    from rapid.coordination.requests.store import record_to_json
 
     _check_calib_or_exposure(calib_id, exposure)
     bad_input: dict[str, str | int] = (

@@ -1,16 +1,16 @@
-"""`rapid calib trend`: show calibration metrics over months, with their drift and alarms."""
+"""`rapid calib trend`: show metrics over months, with their drift and alarms."""
 
 import re
 from collections import Counter
 from collections.abc import Sequence
 from datetime import UTC, date, datetime, timedelta
-from itertools import groupby
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated, Any
 
 import typer
 
 from rapid.base.runtime.field_errors import attribute_to_field
+from rapid.base.runtime.iterables import group_by
 from rapid.base.text.plain_text import one_line
 from rapid.base.text.plurals import pluralize
 from rapid.cli.options import AsJson
@@ -26,9 +26,14 @@ from rapid.errors import ConfigurationError
 
 if TYPE_CHECKING:
     from payloads.trend.models import Alarm, SeriesHistory, SeriesSummary
+    from payloads.trend.report import PeriodChanges
+    from rapid.stores.trends.search import TrendSearch
 
 EXIT_ALARMS_OPEN = 3
 """Exit status of `--alarms` if an alarm is open."""
+
+N_CONTEXT_DAYS = 14
+"""Number of days before a report's period that its panels show."""
 
 _AGE_REGEX = re.compile(r"^(\d{1,5})([dwmy])$")
 _DAYS_PER_UNIT = {"d": 1, "w": 7, "m": 30, "y": 365}
@@ -79,12 +84,14 @@ def _format_histories(histories: "list[SeriesHistory]") -> list[str]:
         lines.append(
             f"{history.detector_name}: {history.key.title}{unit}, {pluralize(history.exposures, 'exposure')}, {history.days[0]} to {history.days[-1]}"
         )
+        if history.limit is not None:
+            lines[-1] += f", limit {history.limit:g}"
         for amp, values in sorted(history.amps.items()):
             sorted_values = sorted(value for value in values if value is not None)
             newest = next((value for value in reversed(values) if value is not None), None)
             median = sorted_values[len(sorted_values) // 2]
             lines.append(
-                f"  {amp or 'detector':8}  n {len(sorted_values):5}  median {median:<12.6g}  from {sorted_values[0]:<12.6g}"
+                f"  {amp or ('exposure' if history.detector is None else 'detector'):8}  n {len(sorted_values):5}  median {median:<12.6g}  from {sorted_values[0]:<12.6g}"
                 f" to {sorted_values[-1]:<12.6g}  newest {newest:.6g}"
             )
     return lines
@@ -95,7 +102,7 @@ def trend(
     metric: Annotated[str, typer.Argument(help="Name of the metric, e.g. mean_e; lists all by default.")] = "",
     detector: Annotated[str, typer.Option("--detector", "-d", help="Detector, by name or number: R22_S11 or 94.")] = "",
     amp: Annotated[str | None, typer.Option(help="Only this amplifier, e.g. C00.")] = None,
-    image_type: Annotated[str | None, typer.Option(help="Only bias, dark or flat.")] = None,
+    image_type: Annotated[str | None, typer.Option(help="Only bias, dark, flat or science.")] = None,
     condition: Annotated[str | None, typer.Option(help="Only this filter and exposure time, e.g. 'r_57 4 s'.")] = None,
     pipeline: Annotated[str | None, typer.Option(help="Only this pipeline, e.g. build_bias for masters.")] = None,
     since: Annotated[str, typer.Option(help="First day: 20261120, 2026-11-20, or an age such as 90d, 6m or 1y.")] = "",
@@ -109,6 +116,9 @@ def trend(
         ),
     ] = "",
     plot: Annotated[Path | None, typer.Option(help="Write a plot: .png, .svg or .pdf.")] = None,
+    report: Annotated[
+        Path | None, typer.Option(help="Write what has changed, by default in the last month: .png, .svg or .pdf.")
+    ] = None,
     force: ForceOption = False,
     alarms: Annotated[bool, typer.Option("--alarms", help="List alarms; exit status 3 if one is open.")] = False,
     include_closed: Annotated[
@@ -119,9 +129,13 @@ def trend(
     rebuild: Annotated[bool, typer.Option("--rebuild", help="Recompute the trends from the stored results.")] = False,
     as_json: AsJson = False,
 ) -> None:
-    """Show the trend of a calibration metric over months, with new calibs, exclusions and alarms.
+    """Show the trend of a metric over months, with new calibs, exclusions and alarms.
 
     Example: rapid calib trend stdev_e --detector R22_S11 --amp C00 --since 6m --plot noise.png
+
+    Report what has changed: rapid calib trend --since 1m --report month.pdf
+
+    Follow a metric of the sky, without a detector: rapid calib trend psf_fwhm_arcsec --plot seeing.png
 
     Map the drift over the focal plane: rapid calib trend flat_level_e --map --plot drift.png
 
@@ -130,11 +144,12 @@ def trend(
     Acknowledge one: rapid calib trend --acknowledge 12 --reason 'readout electronics replaced'
     """
     from payloads.trend.decompose import Scale
-    from payloads.trend.models import FIRST_DAY, LAST_DAY
+    from payloads.trend.models import FIRST_DAY, LAST_DAY, SKY_IMAGE_TYPE, NoTrendError
     from payloads.trend.plot import DRIFT_VALUES, get_plot_format
     from payloads.trend.policy import site_policy
     from rapid.stores.trends.alarms import AlarmStore
     from rapid.stores.trends.search import TrendSearch
+    from rapid.stores.trends.sky import SkyTrendStore
 
     first_day = parse_day_or_age(since, "--since") if since else FIRST_DAY
     last_day = parse_day_or_age(until, "--until") if until else LAST_DAY
@@ -159,6 +174,16 @@ def trend(
         )
         return
     detector_id = parse_detector(camera_definition, detector) if detector else None
+    sky_trends = SkyTrendStore(engine)
+    if report is not None:
+        if metric or detector or plot or as_map or alarms:
+            raise ConfigurationError("--report", "covers the whole camera, and takes only --since and --until")
+        report_format = get_plot_format(report)
+        changes = _find_changes(trend_search, camera_definition.name, first_day if since else None, last_day)
+        write_output(report, _draw_report(trend_search, changes, report_format), force=force)
+        document = {"text": changes.lines, "alarms": [alarm.document() for alarm in changes.faults]}
+        print_result(document, "\n".join([*changes.lines, f"wrote {report}"]), as_json=as_json)
+        return
     if alarms:
         from payloads.trend.models import AlarmState
 
@@ -194,7 +219,8 @@ def trend(
     if not metric:
         all_series = [
             series
-            for series in trend_search.trends.metrics(camera_definition.name)
+            for store in (trend_search.trends, sky_trends)
+            for series in store.metrics(camera_definition.name)
             if image_type in {None, series.image_type}
         ]
         print_result(
@@ -204,23 +230,56 @@ def trend(
             as_json=as_json,
         )
         return
-    if detector_id is None:
-        if not trend_search.trends.keys(camera_definition.name, metric=metric):
-            raise ConfigurationError(
-                "metric", f"{camera_definition.name} has no trend of {metric!r}; `rapid calib trend` lists them"
-            )
-        raise ConfigurationError("--detector", "specify a detector, or use --map")
-    histories = trend_search.trends.history(
-        camera_definition.name, metric, detector=detector_id, amp=amp, image_type=image_type, condition=condition, pipeline=pipeline,
-        first_day=first_day, last_day=last_day,
-    )  # fmt: skip
+    name = camera_definition.name
+    is_of_calibs = image_type != SKY_IMAGE_TYPE and trend_search.trends.keys(name, metric=metric)
+    if is_of_calibs and detector_id is None and len(camera_definition.detectors) == 1:
+        detector_id = camera_definition.detectors[0].id
+    if detector_id is not None:
+        histories = trend_search.trends.history(
+            name, metric, detector=detector_id, amp=amp, image_type=image_type, condition=condition, pipeline=pipeline,
+            first_day=first_day, last_day=last_day,
+        )  # fmt: skip
+    elif is_of_calibs:
+        raise ConfigurationError("--detector", "specify a detector, or use --map; the sky has --image-type science")
+    else:
+        try:
+            histories = sky_trends.history(name, metric, condition=condition, first_day=first_day, last_day=last_day)
+        except NoTrendError as error:
+            problem = f"{name} has no trend of {metric!r}{' in these days' * bool(since or until)}"
+            raise ConfigurationError("metric", f"{problem}; `rapid calib trend` lists them") from error
     _print_history(trend_search, camera_definition, histories, plot, plot_format, as_json=as_json, force=force)
+
+
+def _find_changes(search: "TrendSearch", camera: str, first_day: int | None, last_day: int) -> "PeriodChanges":
+    """Bring the alarms up to date, and return those of a period. It ends today at the latest, and has 30 days by default."""
+    from payloads.trend.models import days_before
+    from payloads.trend.report import PeriodChanges
+
+    search.run(camera)
+    last_day = min(last_day, date_to_day_obs(datetime.now(UTC).date()))
+    alarms = search.alarms.alarms(camera, first_day=days_before(first_day or last_day, 365), limit=100_000)
+    first_day = first_day or days_before(last_day, _DAYS_PER_UNIT["m"])
+    n_days = search.trends.count_days(camera, first_day=days_before(first_day, N_CONTEXT_DAYS), last_day=last_day)
+    return PeriodChanges(camera, first_day, last_day, alarms, n_days)
+
+
+def _draw_report(search: "TrendSearch", changes: "PeriodChanges", file_format: str) -> bytes:
+    from payloads.trend.models import days_before
+    from payloads.trend.report import MAX_PANELS, plot_report
+
+    channels = search.trends.channels(changes.camera)
+    days = {"first_day": days_before(changes.first_day, N_CONTEXT_DAYS), "last_day": changes.last_day}
+    values = [
+        search.trends.series_values(alarm.series, alarm.key, n_channels=len(channels), **days)
+        for alarm in changes.faults[:MAX_PANELS]
+    ]
+    return plot_report(changes, values, channels, file_format=file_format)
 
 
 def _format_metrics(all_series: "Sequence[SeriesSummary]") -> list[str]:
     """Return a line for each metric, with the days and the image types for which it was measured, and its title."""
     lines = []
-    for metric, series_group in groupby(all_series, lambda series: series.metric):
+    for metric, series_group in group_by(all_series, lambda series: series.metric).items():
         metric_series = list(series_group)
         series_counts = Counter(
             f"master {series.image_type}" if is_calib_build_pipeline(series.pipeline) else series.image_type

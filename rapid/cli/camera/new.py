@@ -1,6 +1,7 @@
 """Write a new camera's definition from the headers of its raw files, for `rapid camera new` and `rapid up FOLDER`."""
 
 import contextlib
+import functools
 import itertools
 import math
 import os
@@ -15,7 +16,7 @@ from payloads.raw.camera_definition import format_rig_lines, infer_definition, m
 from payloads.raw.camera_mosaic import find_mosaic, list_detector_keys
 from payloads.raw.camera_samples import SampleRaw, choose_samples, merged_header, read_header_values, read_image_type
 from payloads.raw.known_instruments import find_instrument
-from payloads.raw.segments import image_shape
+from payloads.raw.pixels import image_shape
 from rapid.base.runtime.iterables import drop_repeats
 from rapid.base.text.plurals import pluralize
 from rapid.definitions.camera.guesses import WRITTEN_MARKER, find_guesses
@@ -24,7 +25,7 @@ from rapid.definitions.camera.rig import Rig
 from rapid.definitions.camera.store import extend_definition, list_cameras, load_camera, load_guesses
 from rapid.definitions.exposure.common_keys import IMAGE_TYPE_KEYS
 from rapid.definitions.exposure.compressed_files import is_compressed
-from rapid.definitions.exposure.fits_header import FitsStructure, scan
+from rapid.definitions.exposure.fits_header import FitsStructure, open_ranges, scan
 from rapid.definitions.exposure.identity import choose_camera
 from rapid.definitions.exposure.ignored_folders import is_ignored_folder
 from rapid.definitions.exposure.naming import parse_raw_name
@@ -41,6 +42,7 @@ from rapid.errors import (
     WrongCameraError,
 )
 from rapid.outside.arrival.decide import FileKind, classify_file
+from rapid.outside.arrival.directory import read_file
 from rapid.outside.arrival.inspect_file import inspect_file
 from rapid.outside.arrival.link_folders import is_redundant_link
 from rapid.outside.arrival.range_reader import RangedBytes, as_raw_errors
@@ -115,7 +117,7 @@ def find_raws(
             current = Path(folder)
             kinds = {current / name: classify_file(name, camera) for name in sorted(names)}
             if others is not None:
-                others += [file for file, kind in kinds.items() if kind is FileKind.OTHER]
+                others += [file for file, kind in kinds.items() if kind in {FileKind.OTHER, FileKind.UNSUPPORTED}]
                 others += [current / name for name in subfolders if is_ignored_folder(name)]
             subfolders[:] = sorted(
                 name
@@ -201,7 +203,7 @@ def infer_camera(paths: Iterable[Path], folder: Path, *, name: str = "", has_rig
 
 
 def add_missing_rig(definition: Path, samples: Sequence[Path]) -> str | None:
-    """Name the rig in a definition that an earlier version wrote, or whose first raws did not name it; return the line."""
+    """Name the rig in a definition that lacks it, as when its first raws did not name it; return the line."""
     text = definition.read_text(encoding="utf-8")
     if not text.startswith(WRITTEN_MARKER) or re.search(r"^\W*rig\b", text, re.MULTILINE):
         return None
@@ -340,7 +342,7 @@ def explain_read_failure(camera: Path, raws: Sequence[Path]) -> str | None:
     for raw in raws:
         definition = load_camera(str(camera.resolve()))
         try:
-            read_info(raw.read_bytes(), uri=str(raw), camera=definition)
+            read_info(open_ranges(read_file(str(raw))), uri=str(raw), camera=definition)
         except UndatedRawError:
             snapshot = inspect_file(str(raw), kind=FileKind.RAW, camera=definition)
             if snapshot is not None and snapshot.problem is not None:
@@ -406,6 +408,13 @@ def camera_from_preset(raw: Path) -> tuple[Camera, list[str]] | None:
 
 def scan_headers(path: Path) -> FitsStructure:
     """Return the headers and HDU layout of a FITS file without reading its pixels. Its ``data`` cannot be used."""
+    status = path.stat()
+    return _scan_headers(path, (path.absolute(), status.st_ino, status.st_size, status.st_mtime_ns, status.st_ctime_ns))
+
+
+# Inferring a camera looks at each of its samples several times.
+@functools.lru_cache(maxsize=2 * MAX_HEADERS_READ)
+def _scan_headers(path: Path, _version: Hashable) -> FitsStructure:
     with path.open("rb") as file:
         descriptor = file.fileno()
         data = RangedBytes(os.fstat(descriptor).st_size, lambda offset, length: os.pread(descriptor, length, offset))
@@ -416,7 +425,7 @@ def scan_headers(path: Path) -> FitsStructure:
                 structure = scan(data)
                 for image in structure.images:
                     image_shape(image)  # an impossible size must fail this file, and not the inference of its camera
-                return _add_implied_keys(structure, path)
+                return _add_implied_keys(FitsStructure(b"", structure.hdus), path)
         except RawError as error:
             raise type(error)(f"{path}: {error.message}", **error.facts) from error
 
@@ -429,6 +438,6 @@ def _add_implied_keys(structure: FitsStructure, path: Path) -> FitsStructure:
 
 def _scan_file(path: Path) -> FitsStructure:
     try:
-        return _add_implied_keys(scan(path.read_bytes()), path)
+        return _add_implied_keys(scan(open_ranges(read_file(str(path)))), path)
     except RawError as error:
         raise type(error)(f"{path}: {error.message}", **error.facts) from error

@@ -66,8 +66,8 @@ def exposure(
 
     Example: rapid exclude exposure 2026112000012 --reason 'shutter stuck'
     """
-    from rapid.board.campaign.listings import open_listing
-    from rapid.board.campaign.named_exposures import ExposureLookup, read_exposures
+    from rapid.coordination.campaign.listings import open_listing
+    from rapid.coordination.campaign.named_exposures import ExposureLookup, read_exposures
 
     requested_exposures = read_exposures(resolve_exposures(exposures, stores))
     all_exposure_ids = [exposure_id for _, exposure_ids in requested_exposures for exposure_id in exposure_ids]

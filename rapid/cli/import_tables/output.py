@@ -13,7 +13,7 @@ if TYPE_CHECKING:
     from payloads.verdict.requirements import Requirement
     from rapid.alerts.past import TrialAlert
     from rapid.system.importing.account import RowCount
-    from rapid.system.importing.report import Agreement, ImportReport, NightOutcome
+    from rapid.system.importing.report import Agreement, ImportReport, NightImport
 
 MAX_LISTED = 20
 """Maximum number of alerts, and of rejected visits, that are listed. The JSON has all."""
@@ -35,7 +35,7 @@ def describe_limit(entry: "Requirement", limit: float) -> str:
     return one_line(f"Your limit: {subject} is Usable {side} {usable}, and Bad {side} {bad}{hint}.")
 
 
-def describe_night(night: "NightOutcome") -> str:
+def describe_night(night: "NightImport") -> str:
     """Return one line about an imported night."""
     grades = ", ".join(f"{count} {Judgement(grade).word}" for grade, count in night.grades.items() if count)
     parts = (

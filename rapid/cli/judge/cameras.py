@@ -3,7 +3,9 @@
 `Rig` and `Optics` compare two files, as they compare an arriving raw with its camera in the live system.
 """
 
+import contextlib
 import os
+import shutil
 from collections.abc import Hashable, Iterable, Sequence
 from dataclasses import dataclass, field
 from functools import partial
@@ -11,8 +13,8 @@ from itertools import takewhile
 from pathlib import Path
 
 from payloads.raw.camera_samples import merged_header, read_header_values, read_image_type
-from payloads.raw.segments import image_shape
-from rapid.cli.camera.new import find_raws, infer_camera, scan_headers
+from payloads.raw.pixels import image_shape
+from rapid.cli.camera.new import InferredCamera, find_raws, infer_camera, scan_headers
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.camera.readout import Optics
 from rapid.definitions.camera.rig import Rig
@@ -21,6 +23,8 @@ from rapid.definitions.exposure.processed_files import find_origin
 from rapid.errors import NotFoundError, RapidError, RawError, RefusedError, UnreadableRawError
 from rapid.outside.arrival.models import RawHeader
 from rapid.system.camera import load_and_register_camera
+from rapid.system.standalone.cache_folder import CacheFolder
+from rapid.system.standalone.cache_key import describe_files, make_key, make_software_key
 from rapid.system.standalone.exposures import FileExposure, FileProblem, read_exposures
 
 
@@ -49,7 +53,12 @@ class CameraFiles:
 
 
 def sort_by_camera(
-    paths: Sequence[Path], folder: Path, *, camera: str | None, others: list[Path] | None = None
+    paths: Sequence[Path],
+    folder: Path,
+    *,
+    camera: str | None,
+    others: list[Path] | None = None,
+    cache: CacheFolder | None = None,
 ) -> tuple[list[CameraFiles], list[FileProblem]]:
     """Group files and folders by camera. Return the cameras that have exposures, and the files that cannot be judged.
 
@@ -61,6 +70,8 @@ def sort_by_camera(
         Name or definition file of the only camera; None to infer the cameras.
     others
         As for `find_raws`.
+    cache
+        Where inferred definitions are kept for later runs.
 
     Raises
     ------
@@ -73,7 +84,9 @@ def sort_by_camera(
         raise RefusedError(f"there is no FITS file in {', '.join(map(str, paths))}")
     problems: list[FileProblem] = []
     cameras = (
-        [CameraFiles(requested_camera, paths=raws)] if requested_camera else _infer_cameras(raws, folder, problems)
+        [CameraFiles(requested_camera, paths=raws)]
+        if requested_camera
+        else _infer_cameras(raws, folder, problems, cache)
     )
     earlier_raws: list[RawHeader] = []
     # Cameras with few files come last, because a cropped stack looks like a camera of its own.
@@ -88,7 +101,33 @@ def sort_by_camera(
     )
 
 
-def _infer_cameras(raws: Sequence[Path], folder: Path, problems: list[FileProblem]) -> list[CameraFiles]:
+_infer = partial(infer_camera, has_rig=False)  # The files are grouped already.
+
+
+def _infer_or_recall(paths: Sequence[Path], folder: Path, cache: CacheFolder | None) -> InferredCamera:
+    """Return the camera of some files. Its definition is taken from the cache if none of them has been touched since."""
+    if cache is None:
+        return _infer(paths, folder)
+    entry = make_key("camera", paths[0].absolute())
+    version = make_key(make_software_key(), paths, [list(describe_files(path.absolute())) for path in paths])
+
+    with contextlib.suppress(OSError, RapidError):
+        with cache.read(entry) as kept:
+            shutil.copytree(kept / version, folder)
+        if (recalled := _infer(paths, folder)).is_readable and not recalled.is_new:
+            return recalled
+    shutil.rmtree(folder, ignore_errors=True)
+
+    inferred = _infer(paths, folder)
+    if inferred.path is not None:
+        with contextlib.suppress(OSError), cache.write(entry) as draft:
+            shutil.copytree(folder, draft / version)
+    return inferred
+
+
+def _infer_cameras(
+    raws: Sequence[Path], folder: Path, problems: list[FileProblem], cache: CacheFolder | None
+) -> list[CameraFiles]:
     """Return the camera of each combination of instrument and telescope; add the files without one to ``problems``."""
     setups = []
     for path in raws:
@@ -101,11 +140,10 @@ def _infer_cameras(raws: Sequence[Path], folder: Path, problems: list[FileProble
     groups = group_by_setup(setups)
     for number, group in enumerate(groups, start=1):
         paths = sorted(file.path for file in group)
-        infer = partial(infer_camera, paths, has_rig=False)  # the files are grouped already
         try:
-            inferred = infer(folder / str(number))
+            inferred = _infer_or_recall(paths, folder / str(number), cache)
             if inferred.path is not None and inferred.camera.name.lower() in map(str.lower, cameras):
-                inferred = infer(folder / f"{number}-renamed", name=f"{inferred.camera.name}-{number}")
+                inferred = _infer(paths, folder / f"{number}-renamed", name=f"{inferred.camera.name}-{number}")
         except Exception as error:  # noqa: BLE001 - after any error, still judge the other cameras
             reason = error.message if isinstance(error, RapidError) else f"{type(error).__name__}: {error}"
             problems += [

@@ -1,6 +1,5 @@
 """`rapid judge`: grade the exposures in files or folders, without a server or a camera definition."""
 
-import os
 import signal
 import tempfile
 from collections.abc import Sequence
@@ -37,7 +36,8 @@ if TYPE_CHECKING:
     from rapid.definitions.camera.models import Camera
     from rapid.reports.page import IllustratedReport
     from rapid.system.settings import RoleSettings
-    from rapid.system.standalone.judge import JudgedExposure
+    from rapid.system.standalone.cache_folder import CacheFolder
+    from rapid.system.standalone.reporting import JudgedExposure
 
     JudgedCamera = tuple[Camera, Sequence[JudgedExposure], Path]
     """A camera, its exposures, and the folder with their results and products."""
@@ -74,8 +74,11 @@ def judge(
         bool, typer.Option("--solve", help="Check the pointing of each field with astrometry.net, if it is installed.")
     ] = False,
     workers: Annotated[
-        int | None, typer.Option(min=1, help="Number of files processed at a time; one per core by default.")
+        int | None, typer.Option(min=1, help="Number of processes; by default one per core, as memory allows.")
     ] = None,
+    cache: Annotated[
+        bool, typer.Option(help="Keep measurements and masters in your cache folder, and use those of earlier runs.")
+    ] = True,
 ) -> None:
     """Grade the exposures in files or folders, and summarise each night.
 
@@ -91,6 +94,7 @@ def judge(
     from rapid.system.limit_files import check_fwhm_limit, check_requirements
     from rapid.system.logs import configure_logs
     from rapid.system.settings import make_settings
+    from rapid.system.standalone.cache_folder import CacheFolder
 
     check_options(null, as_csv, as_json, link=link, by_target=by_target)
     chosen_grades: frozenset[Judgement] | None = choose_grades(grades, keep=keep, rejects=rejects)
@@ -106,11 +110,12 @@ def judge(
     signal.signal(signal.SIGTERM, signal.default_int_handler)  # so that the temporary folder is removed
     register_site_camera()
     settings = make_settings(inherit_from_running_system=False, requirements=requirements)
+    cache_folder = CacheFolder.of_user(settings.judge_cache_mb) if cache else None
     others: list[Path] = []
     with tempfile.TemporaryDirectory(prefix="rapid-judge-", dir=find_scratch_folder()) as temporary_folder:
         with show_status("Reading headers"):
             cameras, file_problems = sort_by_camera(
-                paths, Path(temporary_folder) / "cameras", camera=camera, others=others
+                paths, Path(temporary_folder) / "cameras", camera=camera, others=others, cache=cache_folder
             )
         for note in describe_other_files(others):
             print_note(note)
@@ -131,8 +136,9 @@ def judge(
             settings,
             output,
             folder=Path(temporary_folder),
-            n_workers=workers or os.cpu_count() or 1,
+            n_workers=workers,
             solves=solve,
+            cache=cache_folder,
         )
         is_described = report or isinstance(output, TableOutput)
         descriptions = [lines for of_camera in judged if is_described for lines in describe_nights(*of_camera)]
@@ -165,15 +171,18 @@ def _judge_cameras(
     output: "GradeOutput",
     *,
     folder: Path,
-    n_workers: int,
+    n_workers: int | None,
     solves: bool,
+    cache: "CacheFolder | None",
 ) -> "list[JudgedCamera]":
     """Judge the exposures of each camera in turn, with a progress bar if standard error is a terminal."""
     import asyncio
 
     from payloads.kernel import store
     from rapid.cli.judge.notes import describe_missing_metadata, describe_pixel_guesses, describe_unsolved
-    from rapid.system.standalone.judge import ResultCallbacks, judge_exposures
+    from rapid.cli.judge.observers import find_observers_word
+    from rapid.system.standalone.judge import judge_exposures
+    from rapid.system.standalone.reporting import ResultCallbacks
 
     for note in describe_missing_metadata(cameras):
         print_note(note)
@@ -185,9 +194,19 @@ def _judge_cameras(
             add_exposure = partial(output.add_exposure, has_pixel_scale=camera_files.camera.has_pixel_scale)
             callbacks = ResultCallbacks(add_exposure, output.add_problem, advance, print_note)
             data_folder, n_earlier = Path(tempfile.mkdtemp(dir=folder)), len(output.exposures)
+            observers = find_observers_word(camera_files.camera.name, camera_files.exposures)
+            if any(observers.limits.values()):
+                print_note("the limits that were set on the Night page apply")
             asyncio.run(
                 judge_exposures(
-                    camera_files.exposures, settings, callbacks, folder=data_folder, n_workers=n_workers, solves=solves
+                    camera_files.exposures,
+                    settings,
+                    callbacks,
+                    folder=data_folder,
+                    n_workers=n_workers,
+                    solves=solves,
+                    observers=observers,
+                    cache=cache,
                 )
             )
             output.finish_camera(camera_files.camera)

@@ -2,7 +2,7 @@
 
 import os
 from collections import Counter, defaultdict
-from collections.abc import Collection, Iterator, Sequence
+from collections.abc import Collection, Iterable, Iterator, Sequence
 from pathlib import Path
 
 from payloads.night.digest import digest_night
@@ -10,29 +10,28 @@ from payloads.night.season import GradedExposure, add_up_season, grade_exposures
 from payloads.night.stacks import StackPlan
 from payloads.night.wording import format_night_title
 from payloads.verdict.grades import Judgement
-from rapid.cli.judge.overrides import Overrides
 from rapid.cli.stack_folders import arrange_for_stacking
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.detector_files import name_exposure_files
 from rapid.reports.text import describe_season, wrap_sentences
-from rapid.stores.nightlog.night import Night, load_compact_exposure_summaries
+from rapid.stores.nightlog.night import Night, apply_opinions, load_compact_exposure_summaries
 from rapid.stores.results.models import ExposureSummary
 from rapid.stores.results.store import ResultsStore, open_results_in
-from rapid.system.standalone.judge import JudgedExposure
+from rapid.system.standalone.reporting import JudgedExposure
 
 
-def grade_judged(
-    camera: Camera, judged: Sequence[JudgedExposure], overrides: Overrides | None = None
-) -> dict[int, list[GradedExposure]]:
+def _make_night(judged: Sequence[JudgedExposure], summaries: Iterable[ExposureSummary]) -> Night:
+    return apply_opinions(summaries, {exposure.summary.exposure: exposure.opinion for exposure in judged})
+
+
+def grade_judged(camera: Camera, judged: Sequence[JudgedExposure]) -> dict[int, list[GradedExposure]]:
     """Return the exposures of each night, as `rapid night keep` has them."""
     nights = defaultdict(list)
     for exposure in judged:
-        nights[exposure.summary.day_obs].append(exposure.summary)
-
-    grades, reasons = overrides or ({}, {})
+        nights[exposure.summary.day_obs].append(exposure)
     return {
-        day_obs: grade_exposures(Night(Night.of(summaries).exposures, grades, reasons), camera)
-        for day_obs, summaries in sorted(nights.items())
+        day_obs: grade_exposures(_make_night(night, [exposure.summary for exposure in night]), camera)
+        for day_obs, night in sorted(nights.items())
     }
 
 
@@ -55,7 +54,7 @@ def describe_nights(camera: Camera, judged: Sequence[JudgedExposure], folder: Pa
     """
     with open_results_in(folder) as results:
         for day_obs, summaries in read_nights(camera, judged, results):
-            if (digest := digest_night(Night.of(summaries), camera)).exposures:
+            if (digest := digest_night(_make_night(judged, summaries), camera)).exposures:
                 yield wrap_sentences([format_night_title(camera.name, day_obs), *digest.sentences])
     season = add_up_season(grade_judged(camera, judged), camera)
     if sum(len(night.targets or ()) for night in season.nights) > 1:  # Otherwise the sentences have said it all.

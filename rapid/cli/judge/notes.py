@@ -6,7 +6,7 @@ from payloads.verdict.verdict import UnmeasuredCode, capitalise
 from rapid.base.text.plurals import pluralize
 from rapid.cli.judge.cameras import CameraFiles
 from rapid.system.standalone.exposures import FileExposure
-from rapid.system.standalone.judge import JudgedExposure
+from rapid.system.standalone.reporting import JudgedExposure
 
 _SCALE_REMEDY = (
     "To set the pixel scale, run `rapid camera new` on the files, edit the definition, and pass it with --camera."

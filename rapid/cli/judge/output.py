@@ -23,11 +23,10 @@ from rapid.cli.file_choice import UNTYPED_NOTE, ChosenFileList, describe_choice,
 from rapid.cli.file_lists import as_operand
 from rapid.cli.judge.cameras import CameraFiles
 from rapid.cli.judge.nights import grade_judged
-from rapid.cli.judge.overrides import find_overrides
 from rapid.cli.output import print_csv, print_json, print_note
 from rapid.definitions.camera.models import Camera
 from rapid.system.standalone.exposures import FileProblem
-from rapid.system.standalone.judge import JudgedExposure
+from rapid.system.standalone.reporting import JudgedExposure
 
 COLUMNS = (
     "file", "grade", "fwhm_arcsec", "fwhm_px", "cause", "action", "cause_kind", "camera", "exposure_id", "begin",
@@ -61,12 +60,16 @@ def describe_exposure(judged_exposure: JudgedExposure, *, has_pixel_scale: bool)
     ellipticity, transparency = get_number(summary.metrics, "psf_e_median"), measured_transparency(summary)
     is_doubtful = verdict.judgement is Judgement.BAD and may_be_calibration(summary)
     untyped_note = UNTYPED_NOTE if is_doubtful else ""
+    cause, current = (
+        " ".join(filter(None, [untyped_note, verdict.reason, *other_causes, *unchecked_notes])),
+        judged_exposure.current,
+    )
     return {
         "file": as_operand(judged_exposure.files[0]),
-        "grade": verdict.judgement.value,
+        "grade": judged_exposure.grade.value,
         "fwhm_arcsec": round(fwhm_arcsec, 3) if fwhm_arcsec and has_pixel_scale else None,
         "fwhm_px": sigma_px and round(SIGMA_TO_FWHM * sigma_px, 3),
-        "cause": " ".join(filter(None, [untyped_note, verdict.reason, *other_causes, *unchecked_notes])),
+        "cause": current.note if current.is_overridden else cause,
         "action": verdict.all_advice,
         "cause_kind": next((cause.kind.value for cause in verdict.causes_to_correct), None),
         "camera": summary.camera,
@@ -172,7 +175,7 @@ class GradeOutput(ABC):
         if nights:
             print("", *(f"{paragraph}\n" for paragraph in nights), sep="\n", file=sys.stderr)
         sky, calibrations = (
-            [exposure.verdict.judgement.value for exposure in self.exposures if exposure.summary.is_sky is is_sky]
+            [exposure.grade.value for exposure in self.exposures if exposure.summary.is_sky is is_sky]
             for is_sky in (True, False)
         )
         n_errors = sum(problem.is_error for problem in self.problems)
@@ -260,7 +263,7 @@ class TableOutput(GradeOutput):
                 "-" if row["ellipticity"] is None else f"{row['ellipticity']:.2f}",
                 "-" if row["transparency"] is None else format_percent(row["transparency"]),
             )
-            if row["cause"].startswith(UNTYPED_NOTE):
+            if row["cause"].startswith(UNTYPED_NOTE) or row["grade"] != verdict.judgement:
                 self._print_line(name, grade, numbers, row["cause"], cut=True)
                 return
             needs_limit = not _is_explained_by_columns(verdict)
@@ -282,10 +285,9 @@ class ChoiceOutput(GradeOutput):
             self._held.append((judged_exposure, describe_exposure(judged_exposure, has_pixel_scale=has_pixel_scale)))
 
     def finish_camera(self, camera: Camera) -> None:
-        """Print the chosen exposures. A choice respects the grades that observers have set."""
+        """Print the chosen exposures."""
         judged = [exposure for exposure, _ in self._held]
-        overrides = None if self._grades is None else find_overrides(judged)
-        nights = grade_judged(camera, judged, overrides)
+        nights = grade_judged(camera, judged)
         graded = {exposure.exposure_id: exposure for night in nights.values() for exposure in night}
         plan = self.plans[camera.name] = plan_stacks(graded.values())
 
@@ -297,8 +299,6 @@ class ChoiceOutput(GradeOutput):
         row["effective_time_s"] = exposure.effective_time_s
         row["weight"] = plan.weights.get(exposure.exposure_id)
         row["adds_depth"] = plan.adds_depth(exposure)
-        if exposure.is_overridden:
-            row |= {"grade": exposure.grade.value, "cause": exposure.reason}
 
         if self._grades is None or plan.is_chosen(exposure, self._grades):
             self._n_chosen += 1

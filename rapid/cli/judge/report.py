@@ -21,7 +21,7 @@ from rapid.stores.products.store import ProductsStore, open_products
 from rapid.stores.results.models import ExposureSummary
 from rapid.stores.results.store import ResultsStore, open_results_in
 from rapid.system.standalone.exposures import FileProblem
-from rapid.system.standalone.judge import JudgedExposure
+from rapid.system.standalone.reporting import JudgedExposure
 
 
 def report_nights(

@@ -107,7 +107,11 @@ def keep(
     _note_grades(exposures, chosen_grades)
     search.note_losses(files)
     totals = describe_grades((one.grade.value for one in exposures), "sky exposure" if sky_only else "exposure")
-    print_note(f"{totals}; {describe_choice(len(chosen), chosen_grades)}")
+    for_focus = [
+        one for one in exposures if one.is_for_focus and one.grade in chosen_grades and one.exposure_id not in files
+    ]
+    left_out = f", without {pluralize(for_focus, 'exposure')} taken for focusing" if for_focus else ""
+    print_note(f"{totals}; {describe_choice(len(chosen), chosen_grades)}{left_out}")
 
     is_table_only = (as_json or as_csv) and link is None  # A table has a row for each exposure, found or not.
     if (any(search.missing.values()) and not is_table_only) or not file_list.is_complete:

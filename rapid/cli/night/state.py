@@ -65,7 +65,7 @@ def _set_state(state: str, reason: str, stores: Stores) -> None:
         raise BadRequestError("reason", f"must have at most {MAX_REASON_LENGTH} characters")
     change = NightStateChange(state=NightState(state), reason=reason, by=whoami(), at=stores.now)
     NightStateStore(stores.results.engine).put(stores.camera.name, change)
-    stores.notify("log_changed", **change.to_event())
+    stores.notify("alert_changed", **change.to_event())
     print(_describe_night_state(change))
 
 

@@ -34,7 +34,7 @@ from rapid.errors import (
     WrongCameraError,
 )
 from rapid.outside.arrival.decide import FileKind
-from rapid.stores.results.store import open_results_in
+from rapid.stores.results.store import ResultsStore, open_results_in
 
 if TYPE_CHECKING:
     from rapid.outside.arrival.exposure_numbers import SequenceNumberAssigner
@@ -73,6 +73,7 @@ def process(
 
     configure_logs(format_="text", level="WARNING")  # By default, warnings would go among the results.
     runner = PipelineRunner(calibs_for=open_calibs(calibs) if calibs else None, needs_all_rows=write_images is not None)
+    results = open_results_in(calibs) if calibs and write_images else None
     selected_pipeline = load_pipeline(pipeline) if pipeline else None
     if not camera or not Path(camera).is_file():
         register_site_camera()
@@ -93,7 +94,7 @@ def process(
                 run.frame.info, uri, run.result.provenance.raw_sha256, first_raw_by_id, camera=raw_camera
             )
             if write_images is not None:
-                run.result.products.update(_write_images(run, write_images, force=force))
+                run.result.products.update(_write_images(run, write_images, results, force=force))
         except Exception as error:  # noqa: BLE001 - this raw has failed, but the others are still processed
             has_failed = True
             from rapid.worker.job_errors import describe_error
@@ -232,38 +233,36 @@ def open_calibs(data: Path) -> Any:
     return lambda info: FrameCalibs(cache, info)
 
 
-def _write_images(run: Any, folder: Path, *, force: bool) -> dict[str, str]:
+def _write_images(run: Any, folder: Path, results: "ResultsStore | None", *, force: bool) -> dict[str, str]:
     """Write the image, mask, variance and the payloads' files. Return their paths."""
-    from astropy.io import fits
+    from payloads.mask import MASK_PLANES
+    from rapid.display.images.fits_cards import describe_frame
+    from rapid.display.images.fits_file import OWN_FILE_PATTERN, FitsCcd, Plane, add_zero_point
+    from rapid.display.images.wcs import WcsSources, fit_tangent_plane_wcs
+    from rapid.stores.calibs.flat_levels import find_flat_scale
 
     frame, result = run.frame, run.result
     stem = f"{result.exposure}_{result.detector_name}_{result.pipeline}"
     paths_by_name: dict[str, str] = {}
     # The payloads' files have no mark of their own, so the image beside them shows that they are ours.
-    image_path, header_pattern = folder / f"{stem}.fits", rb"(?s)SIMPLE  =.{,5760}RAWSHA  ="
-    check_output(image_path, force=force, pattern=header_pattern)
+    image_path = folder / f"{stem}.fits"
+    check_output(image_path, force=force, pattern=OWN_FILE_PATTERN)
     for name, file in frame.files.items():
         path = folder / f"{stem}_{name}.{file.extension}"
         if frame.image is not None and not image_path.exists():
-            check_output(path, force=force, pattern=header_pattern)
+            check_output(path, force=force, pattern=OWN_FILE_PATTERN)
         write_atomically(path, file.data)
         paths_by_name[name] = str(path)
     if frame.image is None:
         return paths_by_name
-    primary = fits.PrimaryHDU(frame.image)
-    primary.header["INSTRUME"] = result.camera
-    primary.header["EXPID"] = result.exposure
-    primary.header["DETECTOR"] = result.detector
-    primary.header["DETNAME"] = result.detector_name
-    primary.header["IMGTYPE"] = result.image_type
-    primary.header["PIPELINE"] = result.pipeline
-    primary.header["BUNIT"] = frame.unit
-    primary.header["RAWSHA"] = result.provenance.raw_sha256
-    hdus = fits.HDUList([primary])
-    if frame.mask is not None:
-        hdus.append(fits.ImageHDU(frame.mask, name="MASK"))
-    if frame.variance is not None:
-        hdus.append(fits.ImageHDU(frame.variance, name="VARIANCE"))
-    with replacing(image_path) as temporary:
-        hdus.writeto(temporary)
+
+    cards = {"RAWSHA": result.provenance.raw_sha256, "PIPELINE": result.pipeline}
+    cards |= describe_frame(frame, flat_scale=find_flat_scale(frame, results) if results else None)
+    wcs = WcsSources.of(frame, result.metrics, frame.tables.get("stars", {})).find_known()
+    ccd = FitsCcd(
+        add_zero_point(cards, result.metrics), fit_tangent_plane_wcs(wcs) if wcs else None, MASK_PLANES, is_alone=True
+    )
+    planes = zip(Plane, (frame.image, frame.mask, frame.variance), strict=True)
+    with replacing(image_path) as temporary, temporary.open("wb") as output:
+        output.writelines(ccd.encode({plane: pixels for plane, pixels in planes if pixels is not None}))
     return {**paths_by_name, "image": str(image_path)}

@@ -7,15 +7,15 @@ from typing import Annotated, Any
 import typer
 
 from rapid.base.text.plain_text import one_line
-from rapid.board.publishing.status import DestinationStatus, PublishStatus
-from rapid.board.publishing.store import get_status
 from rapid.cli.exposure_names import resolve_exposure
 from rapid.cli.options import AsJson, DataFolderOption
 from rapid.cli.output import print_list, print_note, print_result
-from rapid.cli.publish.status import list_publish_notes
 from rapid.cli.shared_options import CommandGroup, OpenedBy
 from rapid.cli.sinks.compare import compare
+from rapid.cli.sinks.notes import list_publish_notes
 from rapid.cli.stores import DataStores, Stores
+from rapid.coordination.publishing.status import DestinationStatus, PublishStatus
+from rapid.coordination.publishing.store import get_status
 from rapid.errors import ConfigurationError, NotFoundError, StoreError
 from rapid.publish.metric_stores.documents import make_documents
 from rapid.publish.metric_stores.verify_job import to_verify_text

@@ -1,7 +1,7 @@
 """`rapid status`: the newest verdict and what needs attention, or the progress of one exposure."""
 
 import time
-from dataclasses import asdict
+from dataclasses import asdict, replace
 from functools import lru_cache
 from itertools import compress
 from typing import Annotated, Any
@@ -15,8 +15,8 @@ from rapid.cli.disk_space import read_disk_forecasts
 from rapid.cli.options import AsJson, CameraName, DataFolderOption, RedisUrlOption
 from rapid.cli.output import print_json, print_list
 from rapid.cli.status.alerts import describe_firing_alerts
-from rapid.cli.status.labels import describe_verdict, label_detector_state, label_exposure
-from rapid.cli.status.last_hour import RecentResults, read_recent_results
+from rapid.cli.status.labels import label_detector_state
+from rapid.cli.status.last_hour import RecentOutcome, read_recent_results
 from rapid.cli.status.settling import read_due_nights
 from rapid.cli.stores import Stores, open_job_queue
 from rapid.stores.retention.space import DiskForecast
@@ -42,54 +42,23 @@ def _load_detector_names(camera: str | None) -> dict[int, str]:
         return {}
 
 
-def _read_measured_fraction(job_queue: Any, batch_state: Any) -> object:
-    """Return the fraction of a batch's rows that was measured, from its results so far or else from its summary."""
-    from payloads.focal_plane.statistics import focal_plane_metrics
-    from rapid.job_queue.verdicts import read_summary_event
-
-    if batch_state.metrics or not batch_state.version:
-        return focal_plane_metrics(batch_state.metrics).get("measured_fraction")
-    event = job_queue.execute(read_summary_event, batch_state.key)
-    return event.data.get("measured_fraction") if event else None
-
-
-def _read_newest_exposure(job_queue: Any, kept_detectors: frozenset[int] = frozenset()) -> dict[str, Any]:
-    """Return the newest exposure's progress, excluded detectors and verdict; empty if there is no exposure.
-
-    The ``kept_detectors`` have a stored result, whatever the job queue says of their last job.
-    """
-    from payloads.verdict.verdict import UnmeasuredCode
-    from rapid.definitions.exposure.arrival_stamp import ArrivalStamp
-    from rapid.definitions.exposure.names import name_exposure
-    from rapid.definitions.exposure.skipped_detectors import describe_measured_rows
-    from rapid.definitions.exposure.stored_metadata import StoredMetadata
-    from rapid.job_queue.commands import MAX_RECENT
-    from rapid.job_queue.verdicts import read_last_verdict
-
+def _read_newest_batch(job_queue: Any) -> Any:
+    """Return the largest batch of the newest exposure; None if there is none."""
     batch_states = [job_queue.state(key) for key in job_queue.newest()]
-    batch_state = max(filter(None, batch_states), key=lambda batch: len(batch.expected), default=None)
-    if batch_state is None:
-        return {}
-    verdict = job_queue.connection.run(
-        read_last_verdict(job_queue.prefix, batch_state.key.exposure_id, posted_ms=batch_state.posted_ms)
-    )
-    verdict_fields = None
-    if verdict is not None:
-        judged_batch = batch_state
-        if verdict.exposure_id != batch_state.key.exposure_id:  # the newest exposure has no verdict yet
-            keys = (key for key in job_queue.recent(MAX_RECENT) if key.exposure_id == verdict.exposure_id)
-            judged_batch = next(filter(None, map(job_queue.state, keys)), None)
-        file_name = StoredMetadata(judged_batch.info).single_file_name if judged_batch else None
-        verdict_fields = {
-            "exposure_id": verdict.exposure_id,
-            "name": name_exposure(verdict.exposure_id, judged_batch.info if judged_batch else {}),
-            "file_name": file_name,
-            "text": verdict.text,
-            "unmeasured_metrics": [entry.why for entry in verdict.not_measured if entry.code == UnmeasuredCode.METRIC],
-        }
+    return max(filter(None, batch_states), key=lambda batch: len(batch.expected), default=None)
+
+
+def _describe_newest_exposure(batch_state: Any, recent: RecentOutcome) -> dict[str, Any]:
+    """Return the newest exposure's progress and excluded detectors, and the verdict that applies."""
+    from payloads.focal_plane.statistics import focal_plane_metrics
+    from rapid.definitions.exposure.arrival_stamp import ArrivalStamp
+    from rapid.definitions.exposure.expected_detectors import describe_measured_rows
+    from rapid.definitions.exposure.stored_metadata import StoredMetadata
+
+    measured_fraction = focal_plane_metrics(batch_state.metrics).get("measured_fraction", recent.measured_fraction)
     detectors_by_state: dict[str, list[int]] = {}
     for detector, status in sorted(batch_state.detectors.items()):
-        state = "finished" if detector in kept_detectors else status.state.value
+        state = "finished" if detector in recent.kept_detectors else status.state.value
         detectors_by_state.setdefault(state, []).append(detector)
     stamp = ArrivalStamp.from_info(batch_state.info)
     return {
@@ -98,9 +67,10 @@ def _read_newest_exposure(job_queue: Any, kept_detectors: frozenset[int] = froze
         "pipeline": batch_state.key.pipeline,
         "image_type": batch_state.image_type,
         "is_archival": stamp is not None and stamp.is_archival,
-        "verdict": verdict_fields,
+        "verdict": recent.verdict.to_document() if recent.verdict else None,
+        "has_summary": batch_state.version > 0,
         "detectors": {name: len(detector_ids) for name, detector_ids in sorted(detectors_by_state.items())},
-        "rows_note": describe_measured_rows(_read_measured_fraction(job_queue, batch_state), batch_state.control),
+        "rows_note": describe_measured_rows(measured_fraction, batch_state.control),
         "excluded": {
             detector_id: batch_state.detectors[detector_id].reason
             for detector_id in detectors_by_state.get("excluded", ())
@@ -109,7 +79,7 @@ def _read_newest_exposure(job_queue: Any, kept_detectors: frozenset[int] = froze
     }
 
 
-def _format_newest_exposure(newest_exposure: dict[str, Any], camera: str | None, recent: RecentResults) -> list[str]:
+def _format_newest_exposure(newest_exposure: dict[str, Any], camera: str | None, recent: RecentOutcome) -> list[str]:
     if not newest_exposure:
         return ["No exposure has arrived yet."]
     counts = ", ".join(
@@ -122,11 +92,11 @@ def _format_newest_exposure(newest_exposure: dict[str, Any], camera: str | None,
     lines = [f"Newest exposure {newest_exposure['exposure_id']} ({details}). CCDs: {counts}"]
     if newest_exposure["is_archival"]:
         lines.append("  It is from an archive, so it raises no alarm.")
-    if (verdict := newest_exposure["verdict"]) is not None:
-        label = label_exposure(verdict["exposure_id"], verdict["file_name"], verdict["name"])
-        text = verdict["text"] + (f" FWHM {recent.fwhm}." if recent.fwhm else "")
-        notes = [f"  {one_line(why)}" for why in verdict["unmeasured_metrics"]]
-        lines[:0] = [*describe_verdict(label, text, recent.observer_grade), *notes]
+    if recent.verdict is not None:
+        notes = [f"  {one_line(why)}" for why in newest_exposure["verdict"]["unmeasured_metrics"]]
+        lines[:0] = [*recent.verdict.describe(f" FWHM {recent.fwhm}." if recent.fwhm else ""), *notes]
+    elif newest_exposure["has_summary"]:
+        lines.insert(0, "The verdict is not known: neither the results store nor a head has given one.")
     names = _load_detector_names(camera) if newest_exposure["excluded"] else {}
     names_by_reason: dict[str, list[str]] = {}
     for detector_id, reason in newest_exposure["excluded"].items():
@@ -186,8 +156,8 @@ def _begin_in_lower_case(sentence: str) -> str:
 def _describe_findings(job_queue: Any, due: dict[int, str | None]) -> list[str]:
     """Return the findings, and any further reason why jobs wait. ``due`` has the error of each due night."""
     from rapid.base.runtime.progress import Stage, StageReport
-    from rapid.board.health.findings import MIN_FAILING_S, FindingKind, describe_due_night
-    from rapid.board.health.reader import read_findings
+    from rapid.coordination.health.findings import MIN_FAILING_S, FindingKind, describe_due_night
+    from rapid.coordination.health.reader import read_findings
     from rapid.job_queue.waiting import explain_waiting_jobs
 
     nights = [
@@ -280,22 +250,25 @@ def status(
             return read_disk_forecasts(settings)
 
         @lru_cache(maxsize=1)
-        def read_recent(exposure_id: int, _verdict_text: str, _interval_number: float) -> RecentResults:
-            return read_recent_results(settings, job_queue.instrument, exposure_id)
+        def read_recent(exposure_id: int, _version: int, _interval_number: float) -> RecentOutcome:
+            from rapid.cli.status.verdict import ask_head
+            from rapid.coordination.verdicts.reader import read_queue_news
+
+            news = job_queue.connection.run(read_queue_news(job_queue))
+            recent = read_recent_results(settings, job_queue.instrument, exposure_id, news)
+            if recent.verdict is None and news.last_summarised is not None:
+                return replace(recent, verdict=ask_head(job_queue, news.last_summarised))
+            return recent
 
         @lru_cache(maxsize=1)
         def read_due(_interval_number: float) -> dict[int, str | None]:
             return read_due_nights(settings.results, job_queue.instrument)
 
-        def read_newest() -> tuple[dict[str, Any], RecentResults]:
-            newest_exposure = _read_newest_exposure(job_queue)
-            if not (verdict := newest_exposure.get("verdict")):
-                return newest_exposure, RecentResults()
-            recent = read_recent(verdict["exposure_id"], verdict["text"], time.monotonic() // GRADES_REFRESH_S)
-            verdict |= {"text": recent.verdict or verdict["text"], "observer_grade": recent.observer_grade}
-            if recent.kept_detectors and verdict["exposure_id"] == newest_exposure["exposure_id"]:
-                newest_exposure |= _read_newest_exposure(job_queue, recent.kept_detectors) | {"verdict": verdict}
-            return newest_exposure, recent
+        def read_newest() -> tuple[dict[str, Any], RecentOutcome]:
+            if (batch := _read_newest_batch(job_queue)) is None:
+                return {}, RecentOutcome()
+            recent = read_recent(batch.key.exposure_id, batch.version, time.monotonic() // GRADES_REFRESH_S)
+            return _describe_newest_exposure(batch, recent), recent
 
         def render() -> str:
             disks = read_disks(time.monotonic() // DISK_REFRESH_S)

@@ -8,10 +8,12 @@ from rapid.cli.camera.new import describe_other_files, find_raws
 from rapid.cli.raw_search import open_locator
 from rapid.cli.stores import Stores
 from rapid.definitions.exposure.detector_files import split_uri
+from rapid.definitions.exposure.models import ExposureInfo
 from rapid.errors import NOT_A_RAW_CODES
 from rapid.outside.arrival.decide import FileKind
 from rapid.outside.arrival.inspect_file import inspect_file
 from rapid.outside.arrival.stacks import find_repetition
+from rapid.stores.results.models import DetectorState, DetectorStatus
 
 
 def describe_folder(folder: Path, stores: Stores) -> list[str]:
@@ -37,6 +39,8 @@ def describe_folder(folder: Path, stores: Stores) -> list[str]:
                 guesses.setdefault(info.assumption or "", path)
             elif measured:
                 outcome, reason = "merged", f"exposure {info.exposure_id} was processed from another file"
+            elif status := _find_lost_detector(stores, info):
+                outcome, reason = "dropped" if status.is_dropped else "failed", status.reason or ""
         counts[outcome] += 1
         if outcome != "used":
             lines.append(f"{outcome} {path.relative_to(folder)}: {reason}")
@@ -47,3 +51,10 @@ def describe_folder(folder: Path, stores: Stores) -> list[str]:
         *describe_other_files(others, limit=len(others)),
         f"{pluralize(counts.total(), 'raw')}: {totals or 'none'}",
     ]
+
+
+def _find_lost_detector(stores: Stores, info: ExposureInfo) -> DetectorStatus | None:
+    """Return the status of a raw's detector if its job has ended without a result."""
+    summary = stores.results.latest_summary(info.camera, info.exposure_id)
+    status = summary.detectors.get(info.detector) if summary else None
+    return status if status and (status.is_dropped or status.state is DetectorState.FAILED) else None

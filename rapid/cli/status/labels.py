@@ -10,13 +10,6 @@ def label_detector_state(state: str) -> str:
     return _LABELS.get(state, state)
 
 
-def describe_verdict(label: str, computed: str, observer_grade: str | None) -> list[str]:
-    """Return the lines on an exposure's verdict. An observer's grade takes precedence."""
-    if observer_grade is None:
-        return [f"Verdict on {label}: {computed}"]
-    return [f"Verdict on {label}: {one_line(observer_grade)}", f"Computed verdict: {computed}"]
-
-
 def label_exposure(exposure_id: int, file_name: str | None, name: str = "") -> str:
     """Return an exposure's id, followed by its file name if one is given; only the latter if that is its ``name``.
 

@@ -6,25 +6,25 @@ from collections import Counter
 from collections.abc import Iterator, Mapping
 from pathlib import Path
 
-from rapid.board.health.reader import read_findings
-from rapid.board.requests.models import PROMPT
 from rapid.cli.exposure_names import resolve_exposures
 from rapid.cli.night.settling import apply_hindsight
 from rapid.cli.options import read_exposure
-from rapid.cli.status.advice import word_verdict
 from rapid.cli.status.folder import describe_folder
-from rapid.cli.status.labels import describe_verdict, label_detector_state, label_exposure
+from rapid.cli.status.labels import label_detector_state
+from rapid.cli.status.verdict import StatusVerdict
 from rapid.cli.stores import Stores
+from rapid.coordination.health.reader import read_findings
+from rapid.coordination.requests.models import PROMPT
+from rapid.coordination.verdicts.decide import make_current_verdict
+from rapid.coordination.verdicts.reader import QueueNews, read_queue_news, read_situation
 from rapid.definitions.exposure.detector_files import split_uri
-from rapid.definitions.exposure.names import name_exposure
-from rapid.definitions.exposure.skipped_detectors import describe_measured_rows
-from rapid.errors import NotFoundError
+from rapid.definitions.exposure.expected_detectors import describe_measured_rows
+from rapid.errors import NotFoundError, StoreError
 from rapid.job_queue.commands import MAX_RECENT
 from rapid.job_queue.waiting import explain_waiting_jobs
 from rapid.outside.arrival.decide import FileKind, classify_file
 from rapid.outside.arrival.inspect_file import inspect_file
 from rapid.outside.arrival.raw_locator import RawLocator
-from rapid.stores.nightlog.night import read_observer_grades
 from rapid.stores.results.models import DetectorStatus
 
 
@@ -82,11 +82,9 @@ def _describe_exposure(exposure_id: int, stores: Stores) -> Iterator[str]:
     summaries = {summary.pipeline: summary for summary in versions if summary.run == PROMPT}
     for summary in apply_hindsight(stores.results, list(summaries.values()), stores.camera, stores.settings):
         if summary.verdict is not None:
-            name = name_exposure(exposure_id, summary.info)
-            label = label_exposure(exposure_id, summary.metadata.single_file_name, name)
-            _, reasons = read_observer_grades(stores.results, camera, summary.day_obs)
-            text = word_verdict(summary.verdict, summary, stores.results)
-            yield from describe_verdict(label, text, reasons.get(exposure_id))
+            situation = read_situation(stores.results, camera, summary.day_obs, _read_news(stores))
+            current = make_current_verdict(exposure_id, summary, situation)
+            yield from StatusVerdict(current, summary.verdict, summary.info).describe()
         if measured_rows_note := describe_measured_rows(summary.metrics.get("measured_fraction"), summary.control):
             yield measured_rows_note
     statuses_by_pipeline = {pipeline: summary.detectors for pipeline, summary in summaries.items()}
@@ -105,6 +103,15 @@ def _describe_exposure(exposure_id: int, stores: Stores) -> Iterator[str]:
     if not statuses_by_pipeline:
         yield f"exposure {exposure_id} has no results, and is not in the job queue"
     yield from delay_reasons
+
+
+def _read_news(stores: Stores) -> QueueNews:
+    if stores.is_stopped:
+        return QueueNews(stoppage="The system is not running.")
+    try:
+        return stores.job_queue.connection.run(read_queue_news(stores.job_queue))
+    except StoreError:
+        return QueueNews(stoppage=None)
 
 
 def _count_states(detectors: Mapping[int, DetectorStatus]) -> str:

@@ -12,15 +12,19 @@ from pathlib import Path
 
 from rapid.base.http.http_server import check_port
 from rapid.base.text.plain_text import one_line
+from rapid.base.text.plurals import pluralize
 from rapid.cli.camera.new import InferredCamera, add_missing_rig, find_raws, infer_camera
 from rapid.cli.up.guesses import is_unnamed_master, mark_if_provisional, revise_definitions
 from rapid.definitions.camera.guesses import find_guesses
-from rapid.errors import ConfigurationError, NotFoundError
+from rapid.errors import ConfigurationError, NotFoundError, UnsupportedFormatError
 from rapid.outside.arrival.decide import FileKind, classify_file
 from rapid.system.running_system import CAMERAS_FOLDER, read_running_settings, write_running_settings
 
 POLL_INTERVAL_S = 1.0
 """Polling interval while the folder has no raw [s]."""
+
+MIN_UNSUPPORTED_FILES = 3
+"""Number of images in other formats from which no raw is expected any more. A converter may lag behind by one or two."""
 
 
 PAGE = b"""<!doctype html>
@@ -68,10 +72,20 @@ def find_folder_camera(raws: Path, data: Path) -> str:
     return str(inferred.path)
 
 
+def _refuse_unsupported(files: list[Path]) -> None:
+    unsupported = [file for file in files if classify_file(file.name) is FileKind.UNSUPPORTED]
+    if len(unsupported) >= MIN_UNSUPPORTED_FILES:
+        problem = UnsupportedFormatError(unsupported[0].name).message
+        raise ConfigurationError("raws", f"the folder has {pluralize(unsupported, 'image')}, but no raw: {problem}")
+
+
 def _wait_for_camera(raws: Path, data: Path) -> InferredCamera:
     def infer() -> InferredCamera | None:
         with contextlib.suppress(NotFoundError):
-            files = find_raws([raws], skipped=[data])
+            others: list[Path] = []
+            files = find_raws([raws], skipped=[data], others=others)
+            if not files:
+                _refuse_unsupported(others)
             return infer_camera([] if all(map(is_unnamed_master, files)) else files, data / CAMERAS_FOLDER)
         return None
 

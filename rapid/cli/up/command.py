@@ -1,7 +1,6 @@
 """`rapid up`: run all of the system's processes (its "roles": head, workers, gather, display) on one machine."""
 
 import contextlib
-import os
 import signal
 import sys
 import threading
@@ -22,6 +21,7 @@ from rapid.cli.up.settings import (
     make_absolute,
     prepare_access,
     prepare_stores,
+    protect_data_folder,
     resolve_camera,
     resolve_raws,
 )
@@ -44,11 +44,13 @@ def up(
         typer.Argument(help="Folder or s3:// URL where raws arrive. Their headers tell the camera [RAPID_RAWS]."),
     ] = None,
     camera: CameraName = None,
-    raws: Annotated[str | None, typer.Option(hidden=True, help="The same as FOLDER.")] = None,
+    raws: Annotated[str | None, typer.Option(help="The same as FOLDER.")] = None,
     data: DataFolderOption = None,
     workers: Annotated[
         int | None,
-        typer.Option(min=1, help="Number of workers; by default one per core, up to one per CCD [RAPID_WORKERS]."),
+        typer.Option(
+            min=1, help="Number of workers; by default one per core and CCD, as memory allows [RAPID_WORKERS]."
+        ),
     ] = None,
     wavefront_workers: Annotated[
         int | None,
@@ -92,6 +94,7 @@ def up(
     from rapid.system.scaling import WorkerScaler, get_max_workers
     from rapid.system.settings import make_settings
     from rapid.system.supervisor import Supervisor
+    from rapid.system.worker_count import count_default_workers
 
     if folder is not None and raws is not None:
         raise typer.BadParameter("give the raws either as FOLDER or with --raws, not both")
@@ -110,22 +113,24 @@ def up(
     )
 
     settings, folders = resolve_raws(settings)
+    protect_data_folder(settings.data)
     settings = resolve_camera(settings, folders)
     check_definitions(settings)
     if settings.requirements:  # Otherwise several roles would each fail at it, and be restarted.
         check_requirements(settings)
-    prepare_stores(settings, folders, pings_redis=redis is None)
+    starts_redis = redis == "" or "redis_url" not in settings.model_fields_set
+    prepare_stores(settings, folders, starts_redis=starts_redis)
     settings, sign_in = prepare_access(settings)
     remember_fwhm_limit(settings.data, settings.max_fwhm_arcsec)
 
-    n_workers = settings.workers or min(os.cpu_count() or 2, len(load_and_register_camera(settings.camera).detectors))
+    definition = load_and_register_camera(settings.camera)
+    n_workers = settings.workers or min(count_default_workers(definition), len(definition.detectors))
     pool_workers = find_dedicated_pools(default_pipeline_registry(), camera=settings.camera)
     if wavefront_workers is not None:
         pool_workers["wavefront"] = wavefront_workers
     pool_note = "".join(f", {n} for {pool}" for pool, n in pool_workers.items() if n)
     worker_note = f"{pluralize(n_workers, 'worker')}{pool_note}"
 
-    starts_redis = redis == "" or "redis_url" not in settings.model_fields_set
     supervisor = Supervisor(settings, n_workers=n_workers, pool_workers=pool_workers, embedded=starts_redis)
     max_workers = max(max_workers or get_max_workers(n_workers), n_workers)
     scaler = WorkerScaler(supervisor, settings.camera, max_workers=max_workers)
@@ -138,7 +143,7 @@ def up(
         has_printed_addresses = _start_reports(settings, supervisor, folders, stop)
         if url := supervisor.wait_for_display(stop):
             _print_display(settings, url, sign_in)
-        _print_sources(settings, "" if starts_redis and sys.stdout.isatty() else supervisor.redis_url)
+        _print_sources(settings, _describe_redis(supervisor, is_embedded=starts_redis))
         has_printed_addresses.set()
         end_startup()
 
@@ -200,17 +205,25 @@ def _print_display(settings: "RoleSettings", url: str, sign_in: str) -> None:
         _print_line("          read-only, because the token is set to nothing")
 
 
-def _print_sources(settings: "RoleSettings", redis_url: str) -> None:
-    """Print the other addresses. Scripts read that of Redis; commands find our own server without it."""
+def _describe_redis(supervisor: "Supervisor", *, is_embedded: bool) -> str:
+    """Return the URL of Redis that is printed for scripts. It has a generated password, but never one of the user's."""
     from rapid.base.text.plain_text import strip_credentials
+    from rapid.redaction import hide_known_secrets
+
+    if is_embedded and not supervisor.settings.valkey_password:
+        return supervisor.redis_url
+    return hide_known_secrets(strip_credentials(supervisor.redis_url))
+
+
+def _print_sources(settings: "RoleSettings", redis_url: str) -> None:
+    """Print the other addresses."""
     from rapid.redaction import hide_known_secrets
     from rapid.system.role_settings import needs_ingest
 
     _print_line(f"raws      {hide_known_secrets(settings.raws)}")
     if needs_ingest(settings):
         _print_line(f"butler    {hide_known_secrets(settings.butler)}")
-    if redis_url:
-        _print_line(f"redis     {hide_known_secrets(strip_credentials(redis_url))}")
+    _print_line(f"redis     {redis_url}")
     _print_line("Ctrl-C stops the analysis.")
 
 

@@ -27,6 +27,25 @@ def resolve_raws(settings: "RoleSettings") -> "tuple[RoleSettings, list[Path]]":
     return settings.model_copy(update={"raws": ",".join(locations)}), folders
 
 
+def protect_data_folder(data: Path) -> None:
+    """Make the data folder private, and print a notice if that changes an existing folder or is impossible."""
+    from rapid.system.private_data import close_data_folder
+    from rapid.system.running_system import check_data_folder
+
+    check_data_folder(data)
+    try:
+        if close_data_folder(data):
+            print(
+                f"rapid: other accounts can no longer open {data}; `chmod g+rxs` shares it with its group",
+                file=sys.stderr,
+            )
+    except OSError as error:
+        print(
+            f"rapid: other accounts can open {data}, and that cannot be changed: {error.strerror or error}",
+            file=sys.stderr,
+        )
+
+
 def resolve_camera(settings: "RoleSettings", folders: list[Path]) -> "RoleSettings":
     """Return the settings with the camera's name. Unless it is given, wait for the first raw, and infer it."""
     from rapid.system.camera import load_and_register_camera
@@ -64,18 +83,17 @@ def check_definitions(settings: "RoleSettings") -> None:
         SeeingMonitor(settings.seeing_monitor).check()
 
 
-def prepare_stores(settings: "RoleSettings", folders: list[Path], *, pings_redis: bool) -> None:
+def prepare_stores(settings: "RoleSettings", folders: list[Path], *, starts_redis: bool) -> None:
     """Make the folders of the raws, save the camera's definition, and check Redis and the Butler."""
-    from rapid.job_queue.client import JobQueue
     from rapid.system.camera_definitions import save_definition
     from rapid.system.ingest import check_ingest
+    from rapid.system.preparation import check_redis
     from rapid.system.role_settings import needs_ingest
 
     for folder in folders:
         _make_raws_folder(folder)
-    if pings_redis and "redis_url" in settings.model_fields_set:
-        # The URL may be left over from an earlier `rapid up`, whose Redis server has stopped.
-        JobQueue(settings.redis_url, settings.camera, outage_s=3.0).ping()
+    if not starts_redis:
+        check_redis(settings.redis_url, settings.camera)
 
     save_definition(settings.data, settings.camera)
     if needs_ingest(settings):
@@ -92,7 +110,7 @@ def prepare_access(settings: "RoleSettings") -> "tuple[RoleSettings, str]":
     from pydantic import SecretStr
 
     from rapid.base.http.http_server import check_port
-    from rapid.system.local_token import get_local_token
+    from rapid.system.private_data import TOKEN_FILE, get_local_secret
     from rapid.system.run import make_access
     from rapid.system.supervisor import LOOPBACK
 
@@ -100,7 +118,7 @@ def prepare_access(settings: "RoleSettings") -> "tuple[RoleSettings, str]":
     if has_authentication(settings):
         make_access(settings)  # Otherwise the display would fail, and be restarted for ever.
     elif settings.token is None:
-        local_token = get_local_token(settings.data)
+        local_token = get_local_secret(settings.data / TOKEN_FILE)
         settings = settings.model_copy(update={"token": SecretStr(local_token)})
 
     check_port("port", settings.host, settings.port)

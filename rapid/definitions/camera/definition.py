@@ -9,6 +9,7 @@ values for the simple fields.
 from collections import Counter
 from difflib import get_close_matches
 from functools import lru_cache
+from itertools import combinations
 from typing import Any, Literal
 
 from pydantic import Field, field_validator, model_validator
@@ -35,8 +36,13 @@ MAX_ADC_BITS = 32
 FALLBACK_SATURATION_E = 130_000.0
 """Full well if a definition gives none [electron]: typical of CCDs with 10 um pixels."""
 
+DEFAULT_RAFT = "CCD"
+"""The raft of the detectors whose names have none."""
+MAX_OVERLAP = 0.15
+"""Fraction of their size by which detectors may overlap, because their positions may be rough."""
 
-class Electronics(FiniteFrozenModel):
+
+class NominalElectronics(FiniteFrozenModel):
     """Nominal electronics of an amp."""
 
     gain: float = Field(gt=0, description="Gain [electron/ADU].")
@@ -95,7 +101,7 @@ class CcdType(FiniteFrozenModel):
         description="Image sections of each amp, for amps that share an image or have overscans on different sides. "
         "`amp` and `rows` are derived from them.",
     )
-    electronics: Electronics = Electronics(gain=1.5, read_noise=6.0, saturation_e=FALLBACK_SATURATION_E)
+    electronics: NominalElectronics = NominalElectronics(gain=1.5, read_noise=6.0, saturation_e=FALLBACK_SATURATION_E)
 
     @model_validator(mode="before")
     @classmethod
@@ -152,7 +158,7 @@ class CcdType(FiniteFrozenModel):
             update={"amp": amp, "pixel_mm": self.pixel_mm * factor, "sections": {}} if factor > 1 else {}
         )
 
-    def make_amps(self, electronics: dict[str, Electronics]) -> tuple[Amp, ...]:
+    def make_amps(self, electronics: dict[str, NominalElectronics]) -> tuple[Amp, ...]:
         """Return the amps of a CCD of this type, with individual electronics where they are given."""
         shape = self.amp
         data = Box(x0=shape.serial_prescan, y0=0, width=shape.data_width, height=shape.data_height)
@@ -184,7 +190,7 @@ class DetectorRow(FiniteFrozenModel):
     """One detector, as listed in YAML or in a CSV table."""
 
     id: int = Field(ge=0)
-    name: str = Field(pattern=r"^[A-Za-z0-9]+_[A-Za-z0-9]+$")
+    name: str = Field(pattern=r"^([A-Za-z0-9]+_[A-Za-z0-9]|[A-Za-z])[A-Za-z0-9]*$")  # as ccd1, or with a raft: R22_S11
     purpose: DetectorPurpose = DetectorPurpose.SCIENCE
     physical_type: str
     vendor: str = ""
@@ -195,7 +201,7 @@ class DetectorRow(FiniteFrozenModel):
     n_quarter: int = Field(default=0, ge=0, le=3)  # counter-clockwise quarter turns in the focal plane
 
 
-class AmpElectronicsRow(Electronics):
+class AmpElectronicsRow(NominalElectronics):
     """Electronics of one amp, as listed in a CSV table."""
 
     detector: int
@@ -309,6 +315,25 @@ class CameraDefinition(FiniteFrozenModel):
                 raise ValueError(f"amps: detector {entry.detector} has no amp {entry.amp}{suggestion}")
         return self
 
+    @model_validator(mode="after")
+    def _check_overlaps(self) -> "CameraDefinition":
+        def measure_mm(row: DetectorRow) -> tuple[float, float]:
+            ccd = self.ccd_types[row.physical_type]
+            width, height = ccd.width * ccd.pixel_mm, ccd.height * ccd.pixel_mm
+            return (height, width) if row.n_quarter % 2 else (width, height)
+
+        sized = [(row, *measure_mm(row)) for row in self.detectors]
+        for (row, width, height), (other, other_width, other_height) in combinations(sized, 2):
+            if (
+                abs(row.x_mm - other.x_mm) < (1.0 - MAX_OVERLAP) * (width + other_width) / 2
+                and abs(row.y_mm - other.y_mm) < (1.0 - MAX_OVERLAP) * (height + other_height) / 2
+            ):
+                raise ValueError(
+                    f"detectors: {row.name} and {other.name} overlap. {row.name} measures {width:.4g} x {height:.4g} mm; "
+                    "check x_mm and y_mm of their centres, and pixel_mm"
+                )
+        return self
+
     def derived(self, changes: dict[str, Any]) -> "CameraDefinition":
         """Return a definition based on this one.
 
@@ -349,7 +374,7 @@ class CameraDefinition(FiniteFrozenModel):
 
     def to_camera(self) -> Camera:
         """Return the camera described by this definition."""
-        electronics: dict[int, dict[str, Electronics]] = {}
+        electronics: dict[int, dict[str, NominalElectronics]] = {}
         for entry in self.amps:
             electronics.setdefault(entry.detector, {})[entry.amp] = entry
         detectors = [self._make_detector(row, row.physical_type, electronics.get(row.id, {})) for row in self.detectors]
@@ -358,21 +383,21 @@ class CameraDefinition(FiniteFrozenModel):
             for ccd_type in self.other_types
         }
         simple_fields = self.model_dump(exclude={"ccd_types", "detectors", "amps", "other_types"})
-        if self.readout.size is not None and self.readout.optics is None:  # as in the definitions of earlier releases
+        if self.readout.size is not None and self.readout.optics is None:
             optics = Optics.from_plate_scale(self.plate_scale_arcsec_per_mm)
             simple_fields["readout"] = self.readout.model_copy(update={"optics": optics})
         return Camera(**simple_fields, detectors=tuple(detectors), variants=variants)
 
-    def _make_detector(self, row: DetectorRow, ccd_type: str, electronics: dict[str, Electronics]) -> Detector:
+    def _make_detector(self, row: DetectorRow, ccd_type: str, electronics: dict[str, NominalElectronics]) -> Detector:
         ccd = self.ccd_types[ccd_type]
-        raft, slot = row.name.split("_")
+        raft, _, slot = row.name.rpartition("_")
         fields = row.model_dump()
         fields["physical_type"] = ccd_type
         if ccd_type != row.physical_type:
             fields["vendor"] = ccd_type.split("_")[0]
         return Detector(
             **fields,
-            raft=raft,
+            raft=raft or DEFAULT_RAFT,
             slot=slot,
             width=ccd.width,
             height=ccd.height,

@@ -44,6 +44,47 @@ class MappedKey(HeaderKey):
         return {key.strip().lower(): value for key, value in self.values.items()}.get(text.strip().lower(), text)
 
 
+FILTER_PLACEHOLDER = "{filter}"
+
+
+class FilterKey(MappedKey):
+    """Header keys with the filter, or the place of its name in the path of the file."""
+
+    keys: tuple[str, ...] = Field(default=(), description="Keys in order of preference.")
+    file_name: str | None = Field(
+        default=None,
+        description="A part of the file's name or folders around the filter, such as `_{filter}_*.fit` or `/{filter}/lights/`, "
+        "for raws without the keys. `*` stands for any text within a name.",
+    )
+
+    @model_validator(mode="after")
+    def _check_source(self) -> "FilterKey":
+        if not self.keys and self.file_name is None:
+            raise ValueError(f"give the keys of the filter, or a file_name such as '/{FILTER_PLACEHOLDER}/lights/'")
+        if self.file_name is not None and self.file_name.count(FILTER_PLACEHOLDER) != 1:
+            raise ValueError(f"file_name must have {FILTER_PLACEHOLDER} once, as in '/{FILTER_PLACEHOLDER}/lights/'")
+        return self
+
+    def read_path(self, path: str) -> str | None:
+        """Return the filter at the last place in a path that matches; None if there is none.
+
+        Examples
+        --------
+        >>> path = "/raws/M 27/L-eXtreme/Light_Duo_0012.fit"
+        >>> [FilterKey(file_name=name).read_path(path) for name in ("/{filter}/*.fit", "light_{filter}_", "flat_{filter}")]
+        ['L-eXtreme', 'Duo', None]
+        """
+        if self.file_name is None:
+            return None
+        before, after = (
+            "[^/]*?".join(map(re.escape, part.split("*"))) for part in self.file_name.split(FILTER_PLACEHOLDER)
+        )
+        # At an open end of the pattern, the name reaches to the next underscore, dot or folder.
+        start, end = before or r"(?<![^_/])", after or r"(?![^_./])"
+        match = re.match(f".*{start}([^/]+?){end}", path, re.IGNORECASE | re.DOTALL)
+        return None if match is None else self.meaning(match[1])
+
+
 class ImageTypeKey(MappedKey):
     """Header keys with the image type."""
 
@@ -169,7 +210,7 @@ class HeaderKeys(FrozenModel):
         description="Whether NCOMBINE above 1 alone marks a stack of another program, which is skipped beside its "
         "sub-frames, or a master. It is false for a camera that combines its own raws.",
     )
-    physical_filter: MappedKey | None = None
+    physical_filter: FilterKey | None = None
     filter_wheels: HeaderKey | None = Field(
         default=None, description="A key for each filter wheel, in place of `physical_filter`; open slots are left out."
     )

@@ -5,7 +5,7 @@ import math
 import threading
 
 from rapid.base.runtime.lru_cache import LruCache
-from rapid.definitions.camera.definition import CcdType, Electronics
+from rapid.definitions.camera.definition import CcdType, NominalElectronics
 from rapid.definitions.camera.models import Amp, Box, Camera, Detector, describe_segment
 from rapid.definitions.camera.readout import Optics, Readout, remove_optics
 from rapid.definitions.camera.sections import AmpSections, Section, parse_section
@@ -163,7 +163,7 @@ def _window_sections(sections: AmpSections, data: Section, size: tuple[int, int]
 
 def _make_amps(detector: Detector, sections: dict[str, AmpSections]) -> tuple[Amp, ...]:
     electronics = {
-        amp.name: Electronics(gain=amp.gain, read_noise=amp.read_noise, saturation_e=amp.saturation * amp.gain)
+        amp.name: NominalElectronics(gain=amp.gain, read_noise=amp.read_noise, saturation_e=amp.saturation * amp.gain)
         for amp in detector.amps
     }
     return CcdType.model_validate({"pixel_mm": detector.pixel_mm, "sections": sections}).make_amps(electronics)

@@ -19,7 +19,8 @@ from rapid.base.runtime.lazy_modules import lazy_module
 from rapid.base.runtime.mappings import select_keys
 from rapid.base.runtime.plugins import definition_folders
 from rapid.base.text.known_names import find_closest
-from rapid.base.text.site_files import is_yaml_name, list_yaml_files, read_table, read_text, read_yaml
+from rapid.base.text.site_files import is_yaml_name, list_yaml_files, read_text, read_yaml
+from rapid.base.text.site_tables import read_table
 from rapid.base.text.typed_values import find_misreading
 from rapid.base.text.validation_errors import describe_file_error, locate_first_error
 from rapid.definitions.camera.guesses import WRITTEN_MARKER, GuessedValue, find_guesses
@@ -103,7 +104,7 @@ def _find_base(name: str, path: Path) -> Path:
 
 
 def _mark_guessed_counter(headers: Any, path: Path) -> None:
-    """Add ``number_by`` to a definition that version 0.7.0 or older has made from raws, and whose counter it has guessed."""
+    """Add ``number_by`` to a definition that was made from raws with a guessed counter, and does not say so."""
     has_counter = isinstance(headers, dict) and "seq_num" in headers and headers.get("preset") not in {"rubin", "decam"}
     if has_counter and read_text(path).startswith(WRITTEN_MARKER):
         headers.setdefault("number_by", "counter")

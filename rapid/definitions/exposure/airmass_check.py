@@ -85,6 +85,8 @@ class CheckedAirmass:
     airmass: float | None = None
     altitude_deg: float | None = None
     conflicts: dict[str, str] = field(default_factory=dict)
+    is_from_clock: bool = False
+    """Whether it was computed from the time, and no value of the header confirms it."""
 
 
 def longitude_in_header(values: HeaderValues) -> float | None:
@@ -279,4 +281,5 @@ def check_airmass(values: HeaderValues, observation: TimeAndPointing, site: Site
         conflicts["altitude"] = (
             f"The header's altitude is {altitude_from_key:.0f}°, but its other values give {best_altitude_deg:.0f}°; {best_altitude_deg:.0f}° is used."
         )
-    return CheckedAirmass(airmass, best_altitude_deg, conflicts)
+    is_from_clock = not any(observation.altitudes_agree(best_altitude_deg, estimate) for estimate in estimates)
+    return CheckedAirmass(airmass, best_altitude_deg, conflicts, is_from_clock)

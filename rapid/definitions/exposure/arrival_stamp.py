@@ -41,7 +41,7 @@ class ArrivalStamp:
 
     @classmethod
     def from_info(cls, info: Mapping[str, Any]) -> "ArrivalStamp | None":
-        """Return the stamp in an exposure's stored metadata; None if a request or an earlier release has enqueued it."""
+        """Return the stamp in an exposure's stored metadata; None if it has none, as when a request has enqueued it."""
         try:
             arrived_at, observed_at = (
                 as_utc(datetime.fromisoformat(info[key])) for key in ("arrived_at", "observed_at")

@@ -2,7 +2,7 @@
 
 The calib registry keeps one series of calibs for each kind, detector and *key*. The key is the filter (for flats),
 followed by the readout mode in brackets unless that is the camera's default. It is stored in a calib's field
-``physical_filter``, so that earlier releases, which compare only that field, never apply a calib of another mode.
+``physical_filter``.
 """
 
 from zlib import crc32

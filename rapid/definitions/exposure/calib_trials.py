@@ -1,10 +1,7 @@
 """The record of the calibs that were tried on one image. It holds for that image only, and changes no calib."""
 
-from collections.abc import Mapping
-
 from pydantic import Field
 
-from rapid.base.runtime.mappings import get_text
 from rapid.documents import Model
 
 REFUSED_METRIC = "calibs_refused"
@@ -26,14 +23,14 @@ class CalibTrials(Model):
         """All calibs that it names."""
         return {*self.refused, *self.outvoted}.union(*self.candidates.values())
 
-    @classmethod
-    def from_earlier_result(cls, metrics: Mapping[str, object]) -> "CalibTrials":
-        """Return the refusals of a result of version 0.6.0 or older, which has them only as text.
 
-        Examples
-        --------
-        >>> CalibTrials.from_earlier_result({"calibs_refused": "a: it adds structure"}).refused
-        {'a': 'it adds structure'}
-        """
-        entries = (entry.partition(": ") for entry in get_text(metrics, REFUSED_METRIC).split("; "))
-        return cls(refused={calib_id: reason for calib_id, _, reason in entries if calib_id})
+def parse_refusals(text: object) -> dict[str, str]:
+    """Return the reasons by calib id in a value of the metric `REFUSED_METRIC`.
+
+    Examples
+    --------
+    >>> parse_refusals("a: it adds structure"), parse_refusals(None)
+    ({'a': 'it adds structure'}, {})
+    """
+    entries = (entry.partition(": ") for entry in str(text or "").split("; "))
+    return {calib_id: reason for calib_id, _, reason in entries if calib_id}

@@ -5,14 +5,16 @@ from collections.abc import Iterable
 from functools import lru_cache
 from typing import Any
 
+from rapid.errors import CorruptRawError
+
 MAX_TEXT_LENGTH = 100_000
 """Maximum length of a text with CONTINUE cards.
 
 Appending each card copies the whole text, so without a limit a damaged header could take minutes to read.
 """
 
-MAX_PIXELS = 1 << 26
-"""Maximum number of pixels in a segment: far more than any CCD has, but within a worker's memory."""
+MAX_PIXELS = 250_000_000
+"""Maximum number of pixels in one plane of an image. Sony's IMX811 has 247 million."""
 
 INTEGRATED_IMAGES_KEY, DARK_IN_HISTORY_KEY = "NINTEGRA", "DARKHIST"
 """The keys under which we keep what the history says: the number of images in a stack, and that a dark was subtracted."""
@@ -23,12 +25,22 @@ _NUMBER = re.compile(rb"[+-]?(\d+\.?\d*|\.\d+)([EeDd][+-]?\d+)?$")
 _INTEGER = re.compile(rb"[+-]?\d+$")
 
 
+def check_image_size(width: int, height: int) -> None:
+    """Raise `CorruptRawError` if an image has more than `MAX_PIXELS` in a plane."""
+    if width * height > MAX_PIXELS:
+        raise CorruptRawError(f"an image of {width} x {height} pixels is too large; the limit is {MAX_PIXELS:,} pixels")
+
+
 def _decode_text(data: bytes) -> str:
     """Return the text of a header, with control characters replaced: databases and terminals refuse them.
 
-    The standard allows only ASCII, but programs write the names of filters and targets as their users have typed them.
+    The standard allows only ASCII, but programs write the names of filters and targets as their users have typed them,
+    in UTF-8 or in the Latin-1 of Windows.
     """
-    text = data.decode(errors="replace")
+    try:
+        text = data.decode()
+    except UnicodeDecodeError:
+        text = data.decode("cp1252", errors="replace")
     return (
         text
         if text.isprintable()

@@ -11,7 +11,7 @@ from datetime import datetime, timedelta
 from typing import Any
 
 from rapid.base.text.plain_text import collapse_whitespace
-from rapid.definitions.camera.headers import AngleKey, HeaderKey, MappedKey, TimeKey
+from rapid.definitions.camera.headers import AngleKey, FilterKey, HeaderKey, MappedKey, TimeKey
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.equinoxes import Equinox
 from rapid.definitions.exposure.header_values import (
@@ -173,6 +173,12 @@ def with_standard_keys(header: Mapping[str, Any], camera: Camera, name: RawName 
     return {**header, **key_overrides} if key_overrides else header
 
 
+def with_filter_from_path(header: Mapping[str, Any], key: FilterKey | None, path: str) -> Mapping[str, Any]:
+    """Return a header with ``FILTER`` from the name of its file or of a folder, if the camera's definition says where."""
+    name = key.read_path(path) if key and HeaderValues(header).text(*key.keys) is None else None
+    return header if name is None else {**header, "FILTER": name, "FILTER1": None, "FILTER2": None}
+
+
 def filter_in_wheels(values: HeaderValues, keys: Iterable[str]) -> str | None:
     """Return the filters of all wheels, joined by ``~``, without open slots; None if the header has none of the keys.
 
@@ -329,6 +335,6 @@ def _read_pointing(values: HeaderValues, ra: AngleKey | None, dec: HeaderKey | N
             continue
         if ra and ra.unit == "hour" and values.number(ra_key) is not None:
             ra_deg *= 15.0
-        ra_deg, dec_deg = Equinox.from_header(values).to_icrs(ra_deg, dec_deg)
+        ra_deg, dec_deg = Equinox.of_mount(values, find_begin(values)).to_icrs(ra_deg, dec_deg)
         return {**pointing, "RASTART": ra_deg, "DECSTART": dec_deg}
     return pointing

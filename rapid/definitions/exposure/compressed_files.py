@@ -1,7 +1,7 @@
 """Decompress raws that were compressed as a whole by gzip, bzip2 or xz, in chunks and within size limits.
 
 A small file can decompress to any size, so nothing here holds the whole content unless the caller keeps it. An XISF file
-is treated as a compressed FITS file, and is converted in one chunk.
+is treated as a compressed FITS file.
 """
 
 import bz2
@@ -11,13 +11,18 @@ import zlib
 from collections.abc import Callable, Iterator
 from typing import Any
 
+from rapid.definitions.exposure.byte_ranges import ByteRanges, Content
 from rapid.errors import CorruptRawError, TruncatedRawError
 
 XISF_SIGNATURE = b"XISF0100"
-MAX_DECOMPRESSED_BYTES = 1 << 29
-"""Maximum size of a decompressed file, 512 MiB. The largest raw has 80 MB."""
+MAX_DECOMPRESSED_BYTES = 1 << 31
+"""Maximum size of a decompressed file, 2 GiB. Three colours of 151 million floats take 1.7 GiB."""
+MAX_HELD_BYTES = 1 << 27
+"""Size above which the content of a file is read in ranges instead of being held in memory."""
 DECOMPRESS_CHUNK_BYTES = 1 << 22
 """Maximum number of bytes that are decompressed at a time."""
+FIRST_CHUNK_BYTES = 1 << 16
+"""Size of the first chunk, which has the header. Each further one is as large as all before it."""
 READ_CHUNK_BYTES = 1 << 20
 """Bytes read at a time."""
 MAX_MEMBERS = 4096
@@ -51,9 +56,11 @@ class _Gunzip:
         return self._decompressor.decompress(self._decompressor.unconsumed_tail + data, max(max_length, 0))
 
 
+GZIP_MAGIC = b"\x1f\x8b"
+
 _Decompressor = _Gunzip | bz2.BZ2Decompressor | lzma.LZMADecompressor
 _DECOMPRESSORS: dict[bytes, Callable[[], _Decompressor]] = {
-    b"\x1f\x8b": _Gunzip,
+    GZIP_MAGIC: _Gunzip,
     b"BZh": bz2.BZ2Decompressor,
     b"\xfd7zXZ\0": lambda: lzma.LZMADecompressor(memlimit=MAX_XZ_MEMORY),
 }
@@ -84,7 +91,7 @@ def is_compressed(data: Any) -> bool:
 
 
 def decompress_chunks(read: Callable[[int, int], bytes]) -> Iterator[bytes]:
-    """Yield the content of a compressed file, in order.
+    """Yield the content of a file that gzip, bzip2 or xz has compressed, in order.
 
     Parameters
     ----------
@@ -98,11 +105,6 @@ def decompress_chunks(read: Callable[[int, int], bytes]) -> Iterator[bytes]:
     CorruptRawError
         Raised if it is damaged, or decompresses to more than `MAX_DECOMPRESSED_BYTES` bytes.
     """
-    if read(0, len(XISF_SIGNATURE)) == XISF_SIGNATURE:
-        from rapid.definitions.exposure.xisf_files import xisf_to_fits  # deferred, because it loads numpy
-
-        yield xisf_to_fits(read(0, MAX_DECOMPRESSED_BYTES), max_bytes=MAX_DECOMPRESSED_BYTES)
-        return
     position = n_members = n_decompressed_bytes = 0
     # Members follow one another; bytes after the last one are padding.
     while (decompressor := _make_decompressor(read(position, 6))) is not None:
@@ -111,44 +113,75 @@ def decompress_chunks(read: Callable[[int, int], bytes]) -> Iterator[bytes]:
             raise CorruptRawError(f"compressed file of more than {MAX_MEMBERS} members")
         while not decompressor.eof:
             needs_input = decompressor.needs_input
-            compressed_bytes = read(position, READ_CHUNK_BYTES) if needs_input else b""
+            max_bytes = min(max(n_decompressed_bytes, FIRST_CHUNK_BYTES), DECOMPRESS_CHUNK_BYTES)
+            compressed_bytes = read(position, min(max_bytes, READ_CHUNK_BYTES)) if needs_input else b""
             position += len(compressed_bytes)
             try:
-                chunk = decompressor.decompress(compressed_bytes, DECOMPRESS_CHUNK_BYTES)
+                chunk = decompressor.decompress(compressed_bytes, max_bytes)
             except (zlib.error, lzma.LZMAError, OSError) as error:
                 raise CorruptRawError(f"damaged compressed file: {error}") from error
             if needs_input and not compressed_bytes and not chunk and not decompressor.eof:
                 raise TruncatedRawError("the compressed file ends too early", got_bytes=position)
             n_decompressed_bytes += len(chunk)
             if n_decompressed_bytes > MAX_DECOMPRESSED_BYTES:
-                raise CorruptRawError(f"expands to more than {MAX_DECOMPRESSED_BYTES} bytes")
+                raise CorruptRawError(f"it expands to more than the limit of {MAX_DECOMPRESSED_BYTES >> 20} MiB")
             if chunk:
                 yield chunk
         position -= len(decompressor.unused_data)
 
 
-def decompress_if_needed(data: Any) -> Any:
-    """Return the content of a compressed file, or other data unchanged. `decompress_chunks` lists the errors."""
+def open_content(data: Content, *, max_held_bytes: int = MAX_HELD_BYTES) -> Content:
+    """Return the content of a compressed file, or other data unchanged. `decompress_chunks` lists the errors.
+
+    XISF is converted on demand, and so is any other content of more than ``max_held_bytes``.
+    """
     if not is_compressed(data):
         return data
-    content = io.BytesIO()
-    with memoryview(data) as view:
-        for chunk in decompress_chunks(lambda offset, length: bytes(view[offset : offset + length])):
+    if data[: len(XISF_SIGNATURE)] == XISF_SIGNATURE:
+        from rapid.definitions.exposure.xisf_files import XisfAsFits  # deferred, because it loads numpy
+
+        return XisfAsFits(data, max_bytes=MAX_DECOMPRESSED_BYTES)
+
+    def read(offset: int, length: int) -> bytes:
+        return bytes(data[offset : offset + length])
+
+    with io.BytesIO() as content:
+        for chunk in decompress_chunks(read):
+            if content.tell() + len(chunk) > max_held_bytes:
+                break
             content.write(chunk)
-    return content.getbuffer()
+        else:
+            return content.getvalue()
+    return DecompressedRanges(read)
 
 
-class DecompressedRanges:
+def decompress_if_needed(data: Any) -> Any:
+    """Return the whole content of a compressed file, or other data unchanged."""
+    return open_content(data, max_held_bytes=MAX_DECOMPRESSED_BYTES)[:] if is_compressed(data) else data
+
+
+def decompress_beginning(data: Content) -> bytes:
+    """Return the first chunk of the content of a file that gzip, bzip2 or xz has compressed; empty for other data."""
+    return next(decompress_chunks(lambda offset, length: bytes(data[offset : offset + length])), b"")
+
+
+def read_gzip_size(data: Content) -> int | None:
+    """Return the size that the end of a gzip file states; None for other data. It is arbitrary if the file was cut short."""
+    return int.from_bytes(data[-4:], "little") if data[: len(GZIP_MAGIC)] == GZIP_MAGIC else None
+
+
+class DecompressedRanges(ByteRanges):
     """Random access to the content of a compressed file, with only a few chunks in memory.
 
     The file is decompressed once for its length, beginning and end, and once more for the ranges in between, which should
-    be requested in ascending order. `decompress_chunks` lists the errors.
+    be requested in ascending order. If its ``size`` is known, it is decompressed only as far as it is read.
+    `decompress_chunks` lists the errors.
     """
 
-    def __init__(self, read: Callable[[int, int], bytes]) -> None:
+    def __init__(self, read: Callable[[int, int], bytes], *, size: int | None = None) -> None:
         self._read = read
-        self._first_bytes, self._last_bytes, self.size = b"", b"", 0
-        for chunk in decompress_chunks(read):
+        self._first_bytes, self._last_bytes, self.size = b"", b"", size or 0
+        for chunk in decompress_chunks(read) if size is None else ():
             self._first_bytes += chunk[: CACHED_END_BYTES - len(self._first_bytes)]
             self._last_bytes = (self._last_bytes + chunk[-CACHED_END_BYTES:])[-CACHED_END_BYTES:]
             self.size += len(chunk)
@@ -169,9 +202,21 @@ class DecompressedRanges:
         chunks = []
         while offset < stop:
             while self._chunk_offset + len(self._chunk) <= offset:
-                self._chunk_offset += len(self._chunk)
-                self._chunk = next(self._chunks)
+                self._read_chunk()
             part = self._chunk[offset - self._chunk_offset : stop - self._chunk_offset]
             chunks.append(part)
             offset += len(part)
         return b"".join(chunks)
+
+    def _read_chunk(self) -> None:
+        """Go on to the next chunk, and keep the first bytes. With the last one, the checksum is verified."""
+        chunk = next(self._chunks, b"")
+        end = self._chunk_offset + len(self._chunk) + len(chunk)
+        if not chunk or (end >= self.size and (next(self._chunks, None) or end > self.size)):
+            raise CorruptRawError("damaged compressed file: it does not have the size that it states")
+        if end - len(chunk) == len(self._first_bytes):
+            self._first_bytes += chunk[: CACHED_END_BYTES - len(self._first_bytes)]
+
+        # The end of the previous chunk stays, because the last bytes are often read twice.
+        self._chunk = self._chunk[-CACHED_END_BYTES:] + chunk if end == self.size else chunk
+        self._chunk_offset = end - len(self._chunk)

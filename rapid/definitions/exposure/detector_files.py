@@ -10,6 +10,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from rapid.definitions.camera.models import Camera, Detector
+from rapid.definitions.exposure.compressed_files import open_content
 from rapid.definitions.exposure.fits_header import FitsStructure, Hdu, scan
 from rapid.definitions.exposure.header_values import HeaderValues
 from rapid.definitions.exposure.naming import RAW_ENDING, split_stand_in_uri
@@ -170,7 +171,7 @@ def extract_hdus(data: Any, hdus: Sequence[int]) -> bytes:
     RawError
         Raised if the file is damaged or was replaced by another one.
     """
-    structure = scan(data)
+    structure = scan(open_content(data))
     if not hdus or max(hdus) >= len(structure.hdus):
         raise CorruptRawError(f"no HDU {max(hdus, default=0)} among {len(structure.hdus)}", n_hdus=len(structure.hdus))
     return b"".join(_iter_hdu_bytes(structure, [0, *(hdu for hdu in hdus if hdu)]))

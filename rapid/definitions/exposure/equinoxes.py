@@ -6,6 +6,7 @@ FK5 at J2000 counts as ICRS; the two differ by less than 0.03 arcsec.
 import math
 import re
 from dataclasses import dataclass
+from datetime import datetime
 
 from rapid.definitions.exposure.header_values import HeaderValues, with_decimal_point
 
@@ -39,6 +40,20 @@ class Equinox:
         )
         return cls(year, reference_system.startswith("FK4") or (reference_system != "FK5" and year < FIRST_FK5_YEAR))
 
+    @classmethod
+    def of_mount(cls, values: HeaderValues, begin: datetime | None) -> "Equinox":
+        """Return the frame of the telescope's coordinates. ZWO's programs write those of the date, and do not say so.
+
+        Examples
+        --------
+        >>> Equinox.of_mount(HeaderValues({"CREATOR": "ZWO ASIAIR Plus"}), datetime(2025, 7, 2)).year
+        2025.5
+        """
+        is_of_date = _WRITES_COORDINATES_OF_DATE.search(values.text("CREATOR") or "")
+        if begin is None or not is_of_date or values.text(*_YEAR_KEYS, "RADESYS", "RADECSYS"):
+            return cls.from_header(values)
+        return cls(round(begin.year + begin.timetuple().tm_yday / 365.25, 2))
+
     def to_icrs(self, ra_deg: float, dec_deg: float) -> tuple[float, float]:
         """Return a position in this frame as right ascension and declination in ICRS [deg]."""
         if self == Equinox():
@@ -54,6 +69,7 @@ class Equinox:
 
 
 _YEAR_KEYS = ("EQUINOX", "EPOCH")
+_WRITES_COORDINATES_OF_DATE = re.compile("ASIAIR|Seestar", re.IGNORECASE)
 
 
 def _iau_2006_angles(year: float) -> tuple[float, float, float]:

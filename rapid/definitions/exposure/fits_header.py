@@ -5,6 +5,7 @@ before use, and errors name the HDU and the bytes concerned. Follows the FITS st
 reads ``CONTINUE`` and ``HIERARCH`` too.
 """
 
+import contextlib
 import re
 import struct
 from dataclasses import dataclass
@@ -13,8 +14,17 @@ from itertools import chain
 from math import prod
 from typing import Any
 
-from rapid.definitions.exposure.card_parsing import is_end, parse_card, parse_cards
-from rapid.definitions.exposure.compressed_files import decompress_if_needed, find_unsupported_program
+from rapid.definitions.exposure.byte_ranges import Content
+from rapid.definitions.exposure.card_parsing import check_image_size, is_end, parse_card, parse_cards
+from rapid.definitions.exposure.compressed_files import (
+    MAX_DECOMPRESSED_BYTES,
+    DecompressedRanges,
+    decompress_beginning,
+    decompress_if_needed,
+    find_unsupported_program,
+    open_content,
+    read_gzip_size,
+)
 from rapid.errors import CorruptRawError, EmptyRawError, NotFitsError, TruncatedRawError
 
 BLOCK_BYTES = 2880
@@ -188,6 +198,32 @@ def find_first_extension(data: Any) -> Hdu | None:
         return None if primary.data_length else _read_hdu(data, primary.data_offset, 1)
     except (TruncatedRawError, CorruptRawError):
         return None
+
+
+def check_first_image(beginning: bytes, *, max_bytes: int) -> None:
+    """Raise `CorruptRawError` if the beginning of a file declares too large an image, so that the rest need not be read."""
+    try:
+        hdu = find_first_extension(beginning) or _read_hdu(beginning, 0, 0)
+    except (TruncatedRawError, CorruptRawError):
+        return  # The scan of the whole file reports that.
+    if hdu.is_image:
+        check_image_size(*hdu.axis_lengths[:2])
+    if hdu.data_length > max_bytes:
+        raise CorruptRawError(f"it expands to more than the limit of {max_bytes >> 20} MiB")
+
+
+def open_ranges(file: Content) -> Content:
+    """Return the content of a file, which is decompressed only as far as it is read if its format allows that.
+
+    XISF does, and so does gzip with one image. Raises the errors of `check_first_image` and of the decompression.
+    """
+    beginning = decompress_beginning(file)
+    check_first_image(beginning, max_bytes=MAX_DECOMPRESSED_BYTES)
+    with contextlib.suppress(TruncatedRawError, CorruptRawError):  # The scan of the whole file reports that.
+        size = (find_first_extension(beginning) or _read_hdu(beginning, 0, 0)).end_offset
+        if size == read_gzip_size(file):
+            return DecompressedRanges(lambda offset, length: bytes(file[offset : offset + length]), size=size)
+    return open_content(file, max_held_bytes=0)
 
 
 def find_last_extension(tail: bytes) -> Hdu | None:

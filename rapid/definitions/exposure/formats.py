@@ -24,7 +24,11 @@ from rapid.definitions.exposure.translate import merge_headers
 from rapid.errors import ConfigurationError as ConfigurationError
 from rapid.errors import RapidError
 
-__all__ = ["FitsFormat", "RawFormat", "RawMetadata", "format_names", "load_format"]
+__all__ = [
+    "FitsFormat",
+    "RawFormat",
+    "RawMetadata",
+]
 
 FITS = "fits"
 

@@ -197,6 +197,8 @@ def _find_by_name_or_number(item: str, camera: "Camera") -> "list[Detector]":
     detectors = exact or [detector for detector in camera.detectors if detector.raft.upper() == normalised]
     if detectors:
         return detectors
+    if len(by_slot := [detector for detector in camera.detectors if _normalise(detector.slot) == normalised]) == 1:
+        return by_slot
     names = [name for detector in camera.detectors for name in (detector.name, detector.raft)]
     closest = None if item.lstrip("-").isdigit() else find_closest(item, names)
     hint = f"did you mean {closest}?" if closest else f"numbers {min(camera.by_id)} to {max(camera.by_id)}"

@@ -3,15 +3,13 @@
 Neither a name nor the pixels suffice alone: a target may be called the Flat Galaxy, and lit cloud is as even as a flat.
 """
 
-import io
 import re
-import warnings
 from typing import TYPE_CHECKING, Any
 
 from rapid.definitions.camera.models import Amp, Camera
 from rapid.definitions.exposure.fits_header import FitsStructure
-from rapid.definitions.exposure.header_values import HeaderValues
 from rapid.definitions.exposure.models import ExposureInfo, ImageType
+from rapid.definitions.exposure.pixel_rows import SOURCE_RADIUS_PX, read_rows
 
 if TYPE_CHECKING:
     from numpy.typing import NDArray
@@ -42,11 +40,8 @@ MIN_EVENNESS = 0.5
 MIN_SOURCE_CONTRAST, MAX_SOURCE_FRACTION = 0.1, 0.002
 """Height above the level from which a pixel belongs to a source, and the fraction that the stars of twilight may cover."""
 MIN_SOURCE_SIGMA = 6.0
-SOURCE_RADIUS_PX = 16
 
 ASSUMPTION = "Its header calls it an image of the sky, but its name and its even light make it a flat."
-
-_DTYPES = {8: "u1", 16: ">i2", 32: ">i4", 64: ">i8", -32: ">f4", -64: ">f8"}
 
 
 def is_named_as_flat(info: ExposureInfo, path: str) -> bool:
@@ -64,37 +59,13 @@ def retype_flat(info: ExposureInfo, structure: FitsStructure, camera: Camera) ->
 
     The files of a mosaic keep their type, because they could come to different ones.
     """
-    rows = _read_rows(structure) if len(camera.detectors) == 1 else None
+    height = structure.images[0].axis_lengths[1]
+    even_rows = range(0, height, 2 * max(height // (2 * N_ROWS), 1))
+    rows = read_rows(structure, even_rows) if len(camera.detectors) == 1 else None
     if rows is None or not _is_evenly_lit(rows, camera.detectors[0].amps[0], info.exposure_time_s or 0.0):
         return info
     changes = {"image_type": ImageType.FLAT, "can_see_sky": False, "wcs": None, "assumption": ASSUMPTION}
     return info.model_copy(update=changes)
-
-
-def _read_rows(structure: FitsStructure) -> "NDArray[Any] | None":
-    """Return some even rows of the first image [ADU]; None if they cannot be read, which its job then reports."""
-    import numpy as np  # The head needs it for no other raw.
-
-    hdu = structure.images[0]
-    width, height = hdu.axis_lengths[:2]
-    indices = range(0, height, 2 * max(height // (2 * N_ROWS), 1))
-    if hdu.n_planes > 1 or width < 4 * SOURCE_RADIUS_PX:
-        return None
-    if hdu.is_compressed_image:
-        from astropy.io import fits
-
-        try:
-            with warnings.catch_warnings(action="ignore"), fits.open(io.BytesIO(structure.data[:])) as hdus:
-                return np.array([hdus[hdu.index].section[row] for row in indices], dtype=np.float32)
-        except Exception:  # noqa: BLE001 - the errors of astropy's decoders have no common class
-            return None
-
-    dtype, values = np.dtype(_DTYPES[hdu.header["BITPIX"]]), HeaderValues(hdu.header)
-    row_bytes = width * dtype.itemsize
-    starts = (hdu.data_offset + row * row_bytes for row in indices)
-    stored = np.array([np.frombuffer(structure.data[start : start + row_bytes], dtype) for start in starts], np.float32)
-    stored[~np.isfinite(stored)] = 0.0
-    return stored * (values.number("BSCALE") or 1.0) + (values.number("BZERO") or 0.0)
 
 
 def _is_evenly_lit(rows: "NDArray[Any]", amp: Amp, exposure_time_s: float) -> bool:

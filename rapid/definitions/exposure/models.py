@@ -186,6 +186,10 @@ class ExposureInfo(FrozenModel):
         default=(), description="The kinds of calib that it no longer needs, according to CALSTAT or a similar key."
     )
     temperature_key: str | None = Field(default=None, description="For a focuser: the key of `temperature_c`.")
+    is_airmass_from_clock: bool = Field(
+        default=False,
+        description="Whether `airmass` was computed from the time, and no value of the header confirms it.",
+    )
     other_pointings_deg: tuple[tuple[float, float], ...] = Field(
         default=(), exclude=True, description="Other positions in the header, in case the first is stale; never stored."
     )
@@ -216,4 +220,4 @@ class ExposureInfo(FrozenModel):
 
 
 _OPTIONAL_FIELDS = set(dropwhile(lambda name: name != "header_conflicts", ExposureInfo.model_fields))
-"""Fields of `ExposureInfo` that are stored only if they differ from their default. Earlier releases do not know them."""
+"""Fields of `ExposureInfo` that are stored only if they differ from their default."""

@@ -19,12 +19,16 @@ from rapid.definitions.exposure.ids import (  # noqa: F401 - part of this public
 )
 from rapid.documents import FrozenModel
 
-__all__ = ["RawName", "make_obs_id", "parse_raw_name", "raw_key"]
+__all__ = [
+    "RawName",
+    "parse_raw_name",
+]
 
 
 _OBS_ID = re.compile(r"(?P<code>[A-Z]{2})_(?P<controller>[A-Z])_(?P<day_obs>\d{8})_(?P<seq_num>\d{5,6})")
 _SENSOR = re.compile(r"(?P<raft>R[0-9X]{2})[-_](?P<slot>S[0-9GW][0-9])")
 _ANY_SENSOR = re.compile(r"(?P<raft>[A-Za-z0-9]+)[-_/](?P<slot>[A-Za-z0-9]+)")
+_SENSOR_WITHOUT_RAFT = re.compile(r"[A-Za-z][A-Za-z0-9]*")
 _OLD_NAME = re.compile(r"(?P<exposure>\d{13,15})(?:-(?P<raft>R[\dTM-]+)-(?P<slot>S\w\d))?-det(?P<detector>\d{3})")
 RAW_ENDING = r"\.(?:xisf|(?:fits?|fts)(?:\.(?:fz|gz|bz2|xz|z|zst|lz4|zip))?)"
 """Pattern for the suffix of a FITS or XISF file. Unsupported compressions match too, so that they are reported."""
@@ -162,6 +166,9 @@ def parse_expected_sensors(document: Any) -> frozenset[str]:
         raise ValueError("expectedSensors must be a list of detector names, or a mapping by name")
     names = set()
     for name in sensors:
+        if _SENSOR_WITHOUT_RAFT.fullmatch(name):
+            names.add(name)
+            continue
         match = _ANY_SENSOR.fullmatch(name) or _SENSOR.search(name.replace("/", "_"))
         if match is None:
             raise ValueError(f"expectedSensors: {name!r} is not a detector name")

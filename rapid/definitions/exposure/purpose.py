@@ -1,6 +1,6 @@
 """Decide what an exposure is for, and to which series it belongs. Grades, alerts, calibs, pairs and requests ask here.
 
-The functions take the stored metadata of an exposure, so they also serve imported nights and those of earlier releases.
+The functions take the stored metadata of an exposure, so they also serve imported and past nights.
 """
 
 import re
@@ -51,7 +51,7 @@ def _look_up_purpose(labels: Labels) -> Purpose:
 
 
 @dataclass(frozen=True)
-class Series:
+class ExposureSeries:
     """The exposures that were taken to be used together, such as the flats of a master or the halves of a pair.
 
     Attributes
@@ -70,13 +70,13 @@ class Series:
     size: int | None
 
 
-def find_series(image_type: str, info: Mapping[str, Any]) -> Series | None:
+def find_series(image_type: str, info: Mapping[str, Any]) -> ExposureSeries | None:
     """Return the series of an exposure; None if its header has no group.
 
     Examples
     --------
     >>> find_series("flat", {"group_id": "daily_000#3", "group_size": 1})
-    Series(name='daily_000', script='daily_000', size=None)
+    ExposureSeries(name='daily_000', script='daily_000', size=None)
     """
     group_id = info.get("group_id")
     if not group_id or not isinstance(group_id, str):
@@ -85,5 +85,5 @@ def find_series(image_type: str, info: Mapping[str, Any]) -> Series | None:
 
     size = info.get("group_size")
     if isinstance(size, int) and size > 1:
-        return Series(group_id, script, size)
-    return Series(script if image_type == "flat" else group_id, script, None)
+        return ExposureSeries(group_id, script, size)
+    return ExposureSeries(script if image_type == "flat" else group_id, script, None)

@@ -8,8 +8,10 @@ from rapid.base.text.plurals import pluralize
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.camera.readout_modes import camera_in_mode
 from rapid.definitions.camera.store import load_camera
+from rapid.definitions.exposure.byte_ranges import Content
 from rapid.definitions.exposure.detector_files import find_detector_hdus, split_uri
 from rapid.definitions.exposure.fits_header import FitsStructure, scan
+from rapid.definitions.exposure.mistyped_darks import find_named_type, retype_dark
 from rapid.definitions.exposure.mistyped_flats import is_named_as_flat, retype_flat
 from rapid.definitions.exposure.models import ExposureInfo
 from rapid.definitions.exposure.naming import parse_raw_name
@@ -17,9 +19,7 @@ from rapid.definitions.exposure.translate import translate
 from rapid.errors import CorruptRawError
 
 
-def read_info(
-    data: bytes | memoryview, *, uri: str, camera: Camera | None = None
-) -> tuple[ExposureInfo, FitsStructure]:
+def read_info(data: Content, *, uri: str, camera: Camera | None = None) -> tuple[ExposureInfo, FitsStructure]:
     """Return the metadata of a raw, and the positions of its headers and pixels.
 
     Parameters
@@ -55,7 +55,11 @@ def read_info(
     )
     if not images:
         raise CorruptRawError(f"no image among {pluralize(structure.hdus, 'HDU')}", n_hdus=len(structure.hdus))
-    if is_named_as_flat(info, split_uri(uri)[0]):
+    path = split_uri(uri)[0]
+    if image_type := find_named_type(info, path):
+        camera = camera_in_mode(camera or load_camera(info.camera), info.readout_mode)
+        info = retype_dark(info, structure, camera, image_type)
+    elif is_named_as_flat(info, path):
         info = retype_flat(info, structure, camera_in_mode(camera or load_camera(info.camera), info.readout_mode))
     return info, structure
 

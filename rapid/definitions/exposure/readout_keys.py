@@ -11,7 +11,18 @@ from rapid.definitions.exposure.optics_keys import read_optics
 
 _X_BINNING_KEYS = ("XBINNING", "CCDXBIN", "DETXBIN", "BINX", "XBIN", "CCDBIN1", "COLBIN", "ESO DET WIN1 BINX")
 _Y_BINNING_KEYS = ("YBINNING", "CCDYBIN", "DETYBIN", "BINY", "YBIN", "CCDBIN2", "ROWBIN", "ESO DET WIN1 BINY")
-_TEMPERATURE_KEYS = ("CCD-TEMP", "CCDTEMP", "CCD_TEMP", "CCDATEMP", "DETTEMP", "CAMTEMP", "TEMPDET", "SET-TEMP")
+_TEMPERATURE_KEYS = (
+    "CCD-TEMP",
+    "CCDTEMP",
+    "CCD_TEMP",
+    "CCDATEMP",
+    "DETTEMP",
+    "CAMTEMP",
+    "TEMPDET",
+    "DET-TEMP",
+    "TEMPERAT",
+    "SET-TEMP",
+)
 _ROTATOR_KEYS = ("ROTATANG", "ROTATOR", "ROTPOSN", "ROTPOS", "ROT_ANGL", "ROTANGLE", "ROTPA")
 """Keys of the rotator's position. The mechanical angles come before those that some programs measure on the sky."""
 _MAX_BINNING = 64
@@ -59,7 +70,7 @@ def _read_gain_setting(values: HeaderValues, camera: Camera | None) -> float | N
 
     They are another quantity, so they are compared with the camera's electrons per count, and not with its setting.
     """
-    if (setting := values.number("GAIN", "GAINRAW", "ISOSPEED", low=0.0, high=1e7)) is not None:
+    if (setting := values.number("GAIN", "GAINRAW", "ISOSPEED", "ISO", low=0.0, high=1e7)) is not None:
         return setting
     e_per_adu, usual = values.number("EGAIN", low=0.0, high=1e7), camera and camera.headers.gain
     if camera and e_per_adu and usual and math.isclose(e_per_adu, usual.nominal, rel_tol=GAIN_TOLERANCE):

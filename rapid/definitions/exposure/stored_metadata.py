@@ -1,6 +1,6 @@
 """Typed access to the exposure metadata that is stored with jobs and results, in their field ``info``.
 
-That mapping is an `ExposureInfo` as JSON, written by this or any earlier release. It stays a mapping, so that a document is
+That mapping is an `ExposureInfo` as JSON, in which any field may be missing. It stays a mapping, so that a document is
 written back as it was read. A value that is missing or has another type reads as None.
 """
 
@@ -9,7 +9,6 @@ from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from typing import Any, Generic, TypeVar
 
-from rapid.base.text.stored_records import read_record
 from rapid.definitions.camera.readout import Optics
 from rapid.definitions.exposure.times import as_datetime
 
@@ -34,7 +33,7 @@ def _as_float(value: object) -> float | None:
 
 def _as_optics(value: object) -> Optics | None:
     try:
-        return read_record(Optics, value) if value else None
+        return Optics.model_validate(value) if value else None
     except ValueError:
         return None
 

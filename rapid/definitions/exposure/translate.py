@@ -15,7 +15,12 @@ from pydantic import ValidationError
 
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.camera.purposes import match_purpose
-from rapid.definitions.exposure.common_keys import describe_early_date, has_rubin_headers, with_standard_keys
+from rapid.definitions.exposure.common_keys import (
+    describe_early_date,
+    has_rubin_headers,
+    with_filter_from_path,
+    with_standard_keys,
+)
 from rapid.definitions.exposure.focuser_keys import with_focuser_keys
 from rapid.definitions.exposure.header_values import HeaderValues
 from rapid.definitions.exposure.header_words import NO_TARGET, find_type_key, parse_image_type
@@ -95,6 +100,7 @@ def translate(
     header = _combine_headers(primary, segment, camera)
     early_date_warning = describe_early_date(header, camera)
     header = with_focuser_keys(header, camera.headers.focus, file_name.rpartition("/")[2])
+    header = with_filter_from_path(header, camera.headers.physical_filter, file_name)
     header = with_standard_keys(header, camera, name)
 
     changes: dict[str, Any] = {}

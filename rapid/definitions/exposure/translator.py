@@ -316,6 +316,7 @@ def _describe_telescope(values: HeaderValues, airmass: CheckedAirmass) -> Fields
 
     return {
         "airmass": airmass.airmass,
+        "is_airmass_from_clock": airmass.is_from_clock,
         "azimuth_deg": None if azimuth_deg is None else azimuth_deg % 360.0,
         "elevation_deg": elevation_deg,
         "rotator_frame": _lower(values.text("ROTCOORD")),

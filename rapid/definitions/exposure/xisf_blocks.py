@@ -4,26 +4,46 @@ Source: the XISF 1.0 specification, section 10, https://pixinsight.com/doc/docs/
 """
 
 import base64
-import hashlib
 import importlib
+import io
+import os
+import tempfile
 import zlib
-from collections.abc import Callable
+from collections.abc import Callable, Iterator, Sequence
+from functools import cache, partial
 from types import ModuleType
+from typing import IO
 from xml.etree.ElementTree import Element
 
 import numpy as np
 
-from rapid.errors import CorruptRawError, NotFitsError, TruncatedRawError
+from rapid.definitions.exposure.byte_ranges import (
+    CHUNK_BYTES,
+    ByteRanges,
+    Content,
+    ContentFile,
+    FileRanges,
+    PartOfContent,
+    compute_checksum,
+    iter_chunks,
+)
+from rapid.definitions.exposure.compressed_files import MAX_HELD_BYTES
+from rapid.errors import CorruptRawError, NotFitsError, RapidError, TruncatedRawError
 
 MAX_SUBBLOCKS = 4096
 """Maximum number of separately compressed parts of a block. Programs split only blocks of gigabytes."""
+
+MAX_ITEM_BYTES = 64
+"""Maximum size of the items of a shuffled block. A sample has at most 8 bytes."""
 
 _HASH_BY_NAME = {"sha1": "sha1", "sha256": "sha256", "sha512": "sha512", "sha3256": "sha3_256", "sha3512": "sha3_512"}
 """The algorithms of checksums, by their names without a hyphen."""
 
 
-def read_block(element: Element, content: bytes, *, max_bytes: int) -> bytes:
-    """Return the decompressed data block of an element of the header.
+def open_block(element: Element, content: Content, *, max_bytes: int) -> Content:
+    """Return the decompressed data block of an element of the header. A large one is not held in memory.
+
+    It is checked and decompressed when its first byte is read, which may raise the errors too.
 
     Parameters
     ----------
@@ -41,6 +61,7 @@ def read_block(element: Element, content: bytes, *, max_bytes: int) -> bytes:
     """
     kind, _, place = element.get("location", "").partition(":")
     attributes = element.attrib
+    data: Content
     if kind == "attachment":
         position, size = (int(number) for number in place.split(":"))
         if min(position, size) < 0:
@@ -50,7 +71,7 @@ def read_block(element: Element, content: bytes, *, max_bytes: int) -> bytes:
             raise TruncatedRawError(
                 "the XISF file ends inside its data", wanted_bytes=wanted_bytes, got_bytes=len(content)
             )
-        data = content[position : position + size]
+        data = PartOfContent(content, position, size)
     elif kind == "inline":
         data = _decode_text(element, place)
     elif kind == "embedded" and (embedded := element.find("Data")) is not None:
@@ -60,7 +81,7 @@ def read_block(element: Element, content: bytes, *, max_bytes: int) -> bytes:
     else:
         raise ValueError("the location of the data is missing or unknown")
     if checksum := attributes.get("checksum"):
-        _verify(data, checksum)
+        data = _DeferredBlock(len(data), partial(_verify, data, checksum))
     if compression := attributes.get("compression"):
         return _decompress(data, compression, attributes.get("subblocks", ""), max_bytes)
     return data
@@ -75,16 +96,17 @@ def _decode_text(element: Element, encoding: str) -> bytes:
     )
 
 
-def _verify(data: bytes, checksum: str) -> None:
-    """Check a block as it is stored, before it is decompressed."""
+def _verify(data: Content, checksum: str) -> Content:
+    """Check a block as it is stored, before it is decompressed, and return it."""
     name, _, digest = checksum.lower().partition(":")
     if (algorithm := _HASH_BY_NAME.get(name.replace("-", ""))) is None:
         raise NotFitsError(f"the XISF file has a checksum of the kind {name[:20]!r}, which is not supported")
-    if hashlib.new(algorithm, data, usedforsecurity=False).hexdigest() != digest.strip():
+    if compute_checksum(data, algorithm) != digest.strip():
         raise CorruptRawError(f"damaged XISF file: its data do not match their checksum ({name})")
+    return data
 
 
-def _decompress(data: bytes, compression: str, subblocks: str, max_bytes: int) -> bytes:
+def _decompress(data: Content, compression: str, subblocks: str, max_bytes: int) -> Content:
     name, size_text, item_size = f"{compression.lower()}:0".split(":")[:3]
     codec, size = name.removesuffix("+sh"), int(size_text)
     if codec not in _DECOMPRESSORS:
@@ -96,32 +118,74 @@ def _decompress(data: bytes, compression: str, subblocks: str, max_bytes: int) -
     sizes = [tuple(map(int, pair.split(","))) for pair in subblocks.split(":")] if subblocks else [(len(data), size)]
     if size > max_bytes or min(map(min, sizes)) <= 0 or sum(part_size for _, part_size in sizes) != size:
         raise CorruptRawError(f"damaged XISF file: the size of its compressed data is wrong or above {max_bytes} bytes")
-    parts, position = [], 0
-    for stored_size, part_size in sizes:
-        stored, position = data[position : position + stored_size], position + stored_size
-        # A part that compression does not make smaller is stored as it is. Some encoders have compressed it anyway.
-        is_plain = stored_size == part_size
-        try:
-            part = _DECOMPRESSORS[codec](stored, part_size)
-            parts.append(stored if is_plain and len(part) != part_size else part)
-        except NotFitsError:
-            raise
-        except Exception as error:  # each library has errors of its own
-            if not is_plain:
-                raise CorruptRawError(f"damaged XISF file: its data cannot be decompressed: {error}") from error
-            parts.append(stored)
-        if len(parts[-1]) != part_size:
-            raise CorruptRawError("damaged XISF file: its data do not have the size that its header gives")
-    block = b"".join(parts)
-    return block if codec == name else _unshuffle(block, int(item_size))
+
+    block = _DeferredBlock(size, partial(_decompress_parts, data, codec, sizes))
+    return block if codec == name else _Unshuffled(block, int(item_size))
 
 
-def _unshuffle(block: bytes, item_size: int) -> bytes:
-    """Undo byte shuffling, which puts the first bytes of all items before their second bytes."""
-    if item_size < 1:
-        raise ValueError("the size of the shuffled items is missing")
-    n_shuffled = len(block) // item_size * item_size
-    return np.frombuffer(block, np.uint8, n_shuffled).reshape(item_size, -1).T.tobytes() + block[n_shuffled:]
+def _decompress_parts(data: Content, codec: str, sizes: Sequence[tuple[int, ...]]) -> Content:
+    size = sum(part_size for _, part_size in sizes)
+    with io.BytesIO() if size <= MAX_HELD_BYTES else tempfile.TemporaryFile(prefix="rapid-xisf-") as file:
+        position = 0
+        for stored_size, part_size in sizes:
+            stored = PartOfContent(data, position, max(min(stored_size, len(data) - position), 0))
+            _write_part(file, stored, codec, part_size)
+            position += stored_size
+        file.flush()
+        return file.getvalue() if isinstance(file, io.BytesIO) else FileRanges(os.fdopen(os.dup(file.fileno()), "rb"))
+
+
+def _write_part(file: IO[bytes], stored: Content, codec: str, size: int) -> None:
+    """Append a separately compressed part of a block to a file, or raise `CorruptRawError` if it has another size."""
+    start, problem = file.tell(), "do not have the size that its header gives"
+    try:
+        for chunk in _DECOMPRESSORS[codec](stored, size):
+            file.write(chunk)
+            if file.tell() - start > size:
+                break
+    except (RapidError, OSError, MemoryError):
+        raise
+    except Exception as error:  # noqa: BLE001 - each library has errors of its own
+        problem = f"cannot be decompressed: {error}"
+    else:
+        if file.tell() - start == size:
+            return
+
+    # A part that compression does not make smaller is stored as it is. Some encoders have compressed it anyway.
+    if len(stored) != size:
+        raise CorruptRawError(f"damaged XISF file: its data {problem}")
+    file.truncate(file.seek(start))
+    file.writelines(iter_chunks(stored))
+
+
+class _DeferredBlock(ByteRanges):
+    """A block that is made when it is first read, because most readers of a file need only its header."""
+
+    def __init__(self, size: int, make: Callable[[], Content]) -> None:
+        self.size, self._make = size, cache(make)
+
+    def fetch(self, offset: int, length: int) -> bytes:
+        """Return a range."""
+        return bytes(self._make()[offset : offset + length])
+
+
+class _Unshuffled(ByteRanges):
+    """A block without the byte shuffling that puts the first bytes of all items before their second bytes."""
+
+    def __init__(self, block: Content, item_size: int) -> None:
+        if not 1 <= item_size <= MAX_ITEM_BYTES:
+            raise ValueError(f"the size of the shuffled items is missing or above {MAX_ITEM_BYTES}")
+        self._block, self._item_size, self.size = block, item_size, len(block)
+
+    def fetch(self, offset: int, length: int) -> bytes:
+        """Return a range. The bytes after the last whole item are not shuffled."""
+        n_items = self.size // self._item_size
+        first, last = offset // self._item_size, min(-(-(offset + length) // self._item_size), n_items)
+        items = np.empty((last - first, self._item_size), np.uint8)
+        for byte in range(self._item_size):
+            items[:, byte] = np.frombuffer(self._block[byte * n_items + first : byte * n_items + last], np.uint8)
+        data = items.tobytes() + self._block[n_items * self._item_size : offset + length]
+        return data[offset % self._item_size :][:length]
 
 
 def _import_codec(module: str) -> ModuleType:
@@ -132,14 +196,31 @@ def _import_codec(module: str) -> ModuleType:
         raise NotFitsError(f"the compression of this XISF file needs a package: pip install {package}") from None
 
 
-def _decompress_lz4(data: bytes, size: int) -> bytes:
-    return bytes(_import_codec("lz4.block").decompress(data, uncompressed_size=size))
+def _decompress_zlib(data: Content, _size: int) -> Iterator[bytes]:
+    decompressor = zlib.decompressobj()
+    for chunk in iter_chunks(data):
+        yield decompressor.decompress(chunk, CHUNK_BYTES)
+        while decompressor.unconsumed_tail and not decompressor.eof:
+            yield decompressor.decompress(decompressor.unconsumed_tail, CHUNK_BYTES)
+        if decompressor.eof:
+            return
+    yield decompressor.flush()
 
 
-_DECOMPRESSORS: dict[str, Callable[[bytes, int], bytes]] = {
-    "zlib": lambda data, size: zlib.decompressobj().decompress(data, size + 1),
+def _decompress_lz4(data: Content, size: int) -> Iterator[bytes]:
+    yield _import_codec("lz4.block").decompress(data[:], uncompressed_size=size)  # This format has no parts.
+
+
+def _decompress_zstd(data: Content, _size: int) -> Iterator[bytes]:
+    reader = _import_codec("zstandard").ZstdDecompressor().stream_reader(ContentFile(data))
+    while chunk := reader.read(CHUNK_BYTES):
+        yield chunk
+
+
+_DECOMPRESSORS: dict[str, Callable[[Content, int], Iterator[bytes]]] = {
+    "zlib": _decompress_zlib,
     "lz4": _decompress_lz4,
     "lz4hc": _decompress_lz4,
-    "zstd": lambda data, size: _import_codec("zstandard").ZstdDecompressor().stream_reader(data).read(size + 1),
+    "zstd": _decompress_zstd,
 }
-"""Functions of the data and their expected size. None returns more than one byte beyond it."""
+"""Functions of the data and their expected size, which yield the content in chunks."""

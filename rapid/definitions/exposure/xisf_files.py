@@ -1,4 +1,4 @@
-"""Convert XISF files, which PixInsight and N.I.N.A. write, to FITS in memory.
+"""Convert XISF files, which PixInsight and N.I.N.A. write, to FITS, one range at a time.
 
 Source: the XISF 1.0 specification, https://pixinsight.com/doc/docs/XISF-1.0-spec/XISF-1.0-spec.html. The package ``xisf``
 is not used, because it ignores most attributes of an image, and its licence is the GPL.
@@ -9,16 +9,18 @@ import math
 import re
 from collections.abc import Iterator, Mapping
 from datetime import UTC, datetime
-from typing import Any
+from functools import cached_property
+from typing import Any, NamedTuple
 from xml.etree.ElementTree import Element, TreeBuilder
 from xml.parsers import expat
 
 import numpy as np
 from numpy.typing import NDArray
 
-from rapid.definitions.exposure.card_parsing import INTEGRATED_IMAGES_KEY, MAX_PIXELS, parse_history, parse_value
+from rapid.definitions.exposure.byte_ranges import CHUNK_BYTES, ByteRanges, Content
+from rapid.definitions.exposure.card_parsing import INTEGRATED_IMAGES_KEY, check_image_size, parse_history, parse_value
 from rapid.definitions.exposure.fits_cards import BLOCK_BYTES, CardValue, header
-from rapid.definitions.exposure.xisf_blocks import read_block
+from rapid.definitions.exposure.xisf_blocks import open_block
 from rapid.errors import CorruptRawError, NotFitsError, TruncatedRawError
 
 HEADER_OFFSET = 16
@@ -39,6 +41,9 @@ FULL_SCALE_ADU = 65_535.0
 
 MIN_BOUND_IN_ADU = 255.0
 """Floating-point pixels with an upper bound of at least this are counts already."""
+
+N_PROBES, PROBE_LENGTH = 64, 4096
+"""Number and length of the runs of samples that show whether an image keeps to its bounds."""
 
 MAX_GAIN_E_PER_ADU = 20.0
 """A higher value of the gain property is the camera's setting, which some programs write there."""
@@ -90,8 +95,8 @@ _MAX_LENGTH_M = {"APTDIA": 15.0, "FOCALLEN": 150.0}
 """The properties in metres whose keys are in millimetres. Old versions of N.I.N.A. wrote larger numbers, in millimetres."""
 
 
-def xisf_to_fits(content: bytes, *, max_bytes: int) -> bytes:
-    """Return the first image of an XISF file as a FITS file in counts, with its keywords. The order of the rows is kept.
+class XisfAsFits(ByteRanges):
+    """The first image of an XISF file as a FITS file in counts, with its keywords. The order of the rows is kept.
 
     Raises
     ------
@@ -100,29 +105,114 @@ def xisf_to_fits(content: bytes, *, max_bytes: int) -> bytes:
     TruncatedRawError, CorruptRawError
         Raised if the file is incomplete, or damaged or larger than ``max_bytes``.
     """
-    try:
-        root = _parse_header(content)
-        if (image := root.find("Image")) is None:
-            raise NotFitsError("the XISF file has no image")
-        keywords, samples = _read_keywords(root, image, content), _read_pixels(image, content, max_bytes)
-        # A raw keeps its pedestal, as its biases and darks do. A master must lose it, or it would be subtracted too.
-        is_stack = not keywords.keys().isdisjoint(("NCOMBINE", INTEGRATED_IMAGES_KEY))
-        is_master = is_stack or "master" in str(keywords.get("IMAGETYP")).lower()
-        pedestal = float(image.get("offset", "0")) if is_master else 0.0
-        if not 0.0 <= pedestal < math.inf:
-            raise ValueError("the offset of its image is negative or not finite")
-        return _as_fits(_to_counts(samples, image.get("bounds", "0:1"), pedestal), keywords)
-    except (ValueError, LookupError, ArithmeticError, expat.ExpatError) as error:
-        raise CorruptRawError(f"damaged XISF file: {str(error)[:200]}") from error
+
+    def __init__(self, content: Content, *, max_bytes: int) -> None:
+        try:
+            root = _parse_header(content)
+            if (image := root.find("Image")) is None:
+                raise NotFitsError("the XISF file has no image")
+            keywords, self._samples = _read_keywords(root, image, content), _open_samples(image, content, max_bytes)
+            self._pedestal = _read_pedestal(image, keywords)
+            self._stated_bounds = _parse_bounds(image.get("bounds", "0:1")) if self._samples.dtype.kind == "f" else None
+            self._dtype = self._choose_dtype()
+            self._header = _make_header(self._samples.shape, self._dtype, keywords)
+        except (ValueError, LookupError, ArithmeticError, expat.ExpatError) as error:
+            raise CorruptRawError(f"damaged XISF file: {str(error)[:200]}") from error
+        self._n_data_bytes = math.prod(self._samples.shape) * self._dtype.itemsize
+        self.size = len(self._header) + self._n_data_bytes + -self._n_data_bytes % BLOCK_BYTES
+
+    def fetch(self, offset: int, length: int) -> bytes:
+        """Return a range of the FITS file."""
+        start = max(offset - len(self._header), 0)
+        stop = min(offset + length - len(self._header), self._n_data_bytes)
+        parts = [self._header[offset : offset + length]]
+        parts += [self._convert(first, min(first + CHUNK_BYTES, stop)) for first in range(start, stop, CHUNK_BYTES)]
+        return b"".join(parts).ljust(length, b"\0")
+
+    def _convert(self, start: int, stop: int) -> bytes:
+        """Return a range of the FITS file's data."""
+        item_size = self._dtype.itemsize
+        counts = self._read_counts(start // item_size, -(-stop // item_size))
+        if offset := _find_bzero(self._dtype):
+            counts = counts ^ self._dtype.type(offset)  # FITS has only signed integers
+        return counts.astype(self._dtype.newbyteorder(">")).tobytes()[start % item_size :][: stop - start]
+
+    def _read_without_pedestal(self, first: int, last: int) -> NDArray[Any]:
+        samples = self._samples.read(first, last)
+        return samples.astype(np.float32) - np.float32(self._pedestal) if self._pedestal else samples
+
+    def _read_counts(self, first: int, last: int) -> NDArray[Any]:
+        samples = self._read_without_pedestal(first, last)
+        if self._bounds is None:
+            return samples
+        low, high = self._bounds
+        with np.errstate(over="ignore", invalid="ignore"):
+            return ((samples - low) * (FULL_SCALE_ADU / (high - low))).astype(np.float32, copy=False)
+
+    def _choose_dtype(self) -> np.dtype[Any]:
+        """Return the type of the counts. Only that of doubles depends on the pixels."""
+        stored = self._samples.dtype
+        is_converted = self._pedestal or (stored.kind == "f" and (stored.itemsize == 4 or self._bounds is not None))
+        return np.dtype(np.float32) if is_converted else stored
+
+    @cached_property
+    def _bounds(self) -> tuple[float, float] | None:
+        """Black and white of a floating-point image; None if its samples are counts already."""
+        if self._stated_bounds is None or self._stated_bounds[1] >= MIN_BOUND_IN_ADU:
+            return None
+        low, high = self._stated_bounds
+        # Some programs write the bounds 0:1 whatever the pixels are.
+        n_samples = math.prod(self._samples.shape)
+        starts = range(0, n_samples, max(n_samples // N_PROBES, PROBE_LENGTH))
+        probes = [self._read_without_pedestal(start, min(start + PROBE_LENGTH, n_samples)) for start in starts]
+        return None if np.mean(np.concatenate(probes) > high) > 0.5 else (low, high)
 
 
-def _parse_header(content: bytes) -> Element:
+class _Samples(NamedTuple):
+    """The block of an image. Its ``shape`` is (n_colours, height, width), and it may have further channels."""
+
+    block: Content
+    dtype: np.dtype[Any]
+    shape: tuple[int, int, int]
+    n_interleaved: int
+    """Number of channels whose samples alternate; 1 if each channel is stored in one piece."""
+
+    def read(self, first: int, last: int) -> NDArray[Any]:
+        """Return a range of the samples, counted in the order of ``shape``."""
+        n_pixels, step = self.shape[1] * self.shape[2], self.n_interleaved
+        if step == 1:
+            return np.frombuffer(self.block[first * self.dtype.itemsize : last * self.dtype.itemsize], self.dtype)
+        parts, pixel_bytes = [], step * self.dtype.itemsize
+        for channel in range(first // n_pixels, -(-last // n_pixels)):
+            start, stop = max(first - channel * n_pixels, 0), min(last - channel * n_pixels, n_pixels)
+            parts.append(np.frombuffer(self.block[start * pixel_bytes : stop * pixel_bytes], self.dtype)[channel::step])
+        return np.concatenate(parts)
+
+
+def _parse_bounds(bounds: str) -> tuple[float, float]:
+    low, high = (float(bound) for bound in bounds.split(":"))
+    if not (low < high and math.isfinite(high - low)):
+        raise ValueError(f"the bounds {bounds[:40]} of its image are not a range")
+    return low, high
+
+
+def _read_pedestal(image: Element, keywords: Mapping[str, CardValue]) -> float:
+    """Return the offset to subtract. A raw keeps its own, as its biases do. A master's would be subtracted from the raws."""
+    is_stack = not keywords.keys().isdisjoint(("NCOMBINE", INTEGRATED_IMAGES_KEY))
+    is_master = is_stack or "master" in str(keywords.get("IMAGETYP")).lower()
+    pedestal = float(image.get("offset", "0")) if is_master else 0.0
+    if not 0.0 <= pedestal < math.inf:
+        raise ValueError("the offset of its image is negative or not finite")
+    return pedestal
+
+
+def _parse_header(content: Content) -> Element:
     size = int.from_bytes(content[8:12], "little")
     if size > MAX_HEADER_BYTES:
         raise CorruptRawError(f"the XISF header has more than {MAX_HEADER_BYTES} bytes")
     if len(content) < HEADER_OFFSET + size:
         raise TruncatedRawError("the XISF file ends inside its header", got_bytes=len(content))
-    text = content[HEADER_OFFSET : HEADER_OFFSET + size].rstrip(b"\0").decode("utf-8-sig", "replace")
+    text = bytes(content[HEADER_OFFSET : HEADER_OFFSET + size]).rstrip(b"\0").decode("utf-8-sig", "replace")
     if "<!DOCTYPE" in text:
         raise ValueError("its header has a document type, which could define entities of any size")
     if text.count("<") - text.count("</") > MAX_ELEMENTS:
@@ -144,48 +234,27 @@ def _choose(image: Element, attribute: str, default: str, choices: Mapping[str, 
     raise NotFitsError(f"the XISF image has the {attribute} {value[:20]!r}; supported are {', '.join(choices)}")
 
 
-def _read_pixels(image: Element, content: bytes, max_bytes: int) -> NDArray[Any]:
-    """Return the colour channels of an image, shape (n_channels, height, width)."""
+def _open_samples(image: Element, content: Content, max_bytes: int) -> _Samples:
     geometry = [int(length) for length in image.get("geometry", "0").split(":")]
     if min(geometry) < 1:
         raise ValueError("the geometry of its image is missing or not positive")
     if len(geometry) != 3:
         raise NotFitsError(f"the XISF image has {len(geometry) - 1} dimensions; only two are supported")
     width, height, n_channels = geometry
-    if width * height > MAX_PIXELS or n_channels > MAX_CHANNELS:
-        limits = f"the limits are {MAX_PIXELS:,} pixels and {MAX_CHANNELS} channels"
-        raise CorruptRawError(f"the XISF image has {width} x {height} pixels in {n_channels} channels; {limits}")
+    check_image_size(width, height)
+    if n_channels > MAX_CHANNELS:
+        raise CorruptRawError(f"the XISF image has {n_channels} channels; the limit is {MAX_CHANNELS}")
     byte_order = _choose(image, "byteOrder", "little", _BYTE_ORDERS)
     dtype = np.dtype(byte_order + _choose(image, "sampleFormat", "", _SAMPLE_TYPES))
     is_planar = _choose(image, "pixelStorage", "Planar", {"Planar": True, "Normal": False})
     n_colours = _choose(image, "colorSpace", "Gray", _N_COLOUR_CHANNELS)
     n_bytes = math.prod(geometry) * dtype.itemsize
     if n_bytes > max_bytes:
-        raise CorruptRawError(f"the XISF image has more than {max_bytes} bytes")
-    block = read_block(image, content, max_bytes=n_bytes)
+        raise CorruptRawError(f"the XISF image has {n_bytes:,} bytes; the limit is {max_bytes:,} bytes")
+    block = open_block(image, content, max_bytes=n_bytes)
     if len(block) != n_bytes:
         raise ValueError(f"its image has {len(block)} bytes, but its geometry needs {n_bytes}")
-    samples = np.frombuffer(block, dtype)
-    if is_planar:
-        return samples.reshape(n_channels, height, width)[:n_colours]
-    return samples.reshape(height, width, n_channels).transpose(2, 0, 1)[:n_colours]
-
-
-def _to_counts(pixels: NDArray[Any], bounds: str, pedestal: float) -> NDArray[Any]:
-    """Return the pixels in counts, less a pedestal. ``bounds`` gives black and white in a floating-point image."""
-    is_float = pixels.dtype.kind == "f"
-    if pedestal:
-        pixels = pixels.astype(np.float32) - np.float32(pedestal)
-    if not is_float:
-        return pixels
-    low, high = (float(bound) for bound in bounds.split(":"))
-    if not (low < high and math.isfinite(high - low)):
-        raise ValueError(f"the bounds {bounds[:40]} of its image are not a range")
-    # Some programs write the bounds 0:1 whatever the pixels are.
-    if high >= MIN_BOUND_IN_ADU or 2 * np.count_nonzero(pixels > high) > pixels.size:
-        return pixels
-    with np.errstate(over="ignore", invalid="ignore"):
-        return ((pixels - low) * (FULL_SCALE_ADU / (high - low))).astype(np.float32, copy=False)
+    return _Samples(block, dtype, (min(n_colours, n_channels), height, width), 1 if is_planar else n_channels)
 
 
 def _find_children(root: Element, image: Element, tag: str) -> Iterator[Element]:
@@ -195,7 +264,7 @@ def _find_children(root: Element, image: Element, tag: str) -> Iterator[Element]
     yield from (element for element in root.iterfind(f".//{tag}") if element.get("uid") in references)
 
 
-def _read_keywords(root: Element, image: Element, content: bytes) -> dict[str, CardValue]:
+def _read_keywords(root: Element, image: Element, content: Content) -> dict[str, CardValue]:
     keywords: dict[str, CardValue] = {}
     for keyword in _find_children(root, image, "FITSKeyword"):
         key = keyword.get("name", "").strip()
@@ -223,10 +292,10 @@ def _read_keywords(root: Element, image: Element, content: bytes) -> dict[str, C
     }
 
 
-def _read_property(key: str, element: Element, content: bytes) -> CardValue:
+def _read_property(key: str, element: Element, content: Content) -> CardValue:
     """Return the value of a property in the unit of its FITS key."""
     if "location" in element.attrib:
-        text = read_block(element, content, max_bytes=MAX_TEXT_BYTES)[:MAX_TEXT_BYTES].decode(errors="replace")
+        text = str(open_block(element, content, max_bytes=MAX_TEXT_BYTES)[:MAX_TEXT_BYTES], errors="replace")
     else:
         text = element.get("value", element.text or "")[:MAX_TEXT_BYTES]
     if key == "DATE-OBS":  # a time point may have a time zone, and FITS has none
@@ -265,20 +334,19 @@ def _parse_value(key: str, text: str) -> CardValue:
     return text if value is None else value
 
 
-def _as_fits(pixels: NDArray[Any], keywords: Mapping[str, CardValue]) -> bytes:
-    """Return a FITS file of an array of shape (n_channels, height, width)."""
-    bytes_per_pixel, dtype_kind = pixels.dtype.itemsize, pixels.dtype.kind
-    axis_lengths = pixels.shape[:0:-1] if len(pixels) == 1 else pixels.shape[::-1]
-    bzero = 1 << (8 * bytes_per_pixel - 1) if dtype_kind == "u" and bytes_per_pixel > 1 else 0
+def _find_bzero(dtype: np.dtype[Any]) -> int:
+    return 1 << (8 * dtype.itemsize - 1) if dtype.kind == "u" and dtype.itemsize > 1 else 0
+
+
+def _make_header(shape: tuple[int, int, int], dtype: np.dtype[Any], keywords: Mapping[str, CardValue]) -> bytes:
+    """Return the FITS header of an image of shape (n_channels, height, width)."""
+    axis_lengths = shape[:0:-1] if shape[0] == 1 else shape[::-1]
     cards: dict[str, CardValue] = {
         "SIMPLE": True,
-        "BITPIX": 8 * bytes_per_pixel * (-1 if dtype_kind == "f" else 1),
+        "BITPIX": 8 * dtype.itemsize * (-1 if dtype.kind == "f" else 1),
         "NAXIS": len(axis_lengths),
     }
-    cards |= {f"NAXIS{axis}": int(length) for axis, length in enumerate(axis_lengths, 1)}
-    if bzero:
+    cards |= {f"NAXIS{axis}": length for axis, length in enumerate(axis_lengths, 1)}
+    if bzero := _find_bzero(dtype):
         cards["BZERO"] = bzero
-        pixels = pixels ^ pixels.dtype.type(bzero)  # FITS has only signed integers
-    data = pixels.astype(pixels.dtype.newbyteorder(">"), order="C").view(np.uint8).ravel().data
-    encoded = header(((key, value, "") for key, value in {**cards, **keywords}.items()), encoding="utf-8")
-    return b"".join((encoded, data, bytes(-len(data) % BLOCK_BYTES)))
+    return header(((key, value, "") for key, value in {**cards, **keywords}.items()), encoding="utf-8")

@@ -119,6 +119,8 @@ class PatternEvaluator:
         }
         if name.replace("_", "") in by_compact_name:
             return (frozenset({by_compact_name[name.replace("_", "")]}),)
+        if len(by_slot := layout.ids_by_slot.get(name, frozenset())) == 1:
+            return (by_slot,)
         raise PatternError(self._describe_unknown(node.text), text, node.column)
 
     def _describe_unknown(self, unknown_name: str) -> str:

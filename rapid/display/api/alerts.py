@@ -1,19 +1,24 @@
 """HTTP routes for alerts, silences and the night's state (observing, paused or ended). Changes require an access token."""
 
 import asyncio
-from datetime import UTC, datetime, timedelta
+from datetime import timedelta
 from typing import Annotated
 
 from fastapi import APIRouter, Path, Query
 from pydantic import BaseModel, Field
 
+from payloads.verdict.current import ActionState
 from rapid.alerts.exposures import AlertExposure
 from rapid.base.http.access import Author
+from rapid.base.runtime.clock import utc_now
+from rapid.coordination.verdicts.moves import acknowledge_moves
 from rapid.display.api.routes import DayObs, ExposureId
 from rapid.display.expired_products import find_expired
+from rapid.display.live.archive import NightArchive
 from rapid.display.live.reader import EventReader
-from rapid.documents import NoExtraFieldsModel
-from rapid.job_queue.models import PROMPT, EventKind
+from rapid.documents import NoExtraFieldsModel, from_attributes
+from rapid.errors import NotFoundError
+from rapid.job_queue.models import EventKind
 from rapid.stores.alerts.models import Alert, Order, Silence
 from rapid.stores.alerts.night_state import MAX_REASON_LENGTH, NightState, NightStateChange, NightStateStore
 from rapid.stores.alerts.silences import MAX_DURATION, SilenceStore
@@ -62,17 +67,15 @@ def _make_alert_list(alerts: list[Alert]) -> AlertList:
     return AlertList(alerts=[alert.as_shown() for alert in alerts], n_open=sum(alert.is_open for alert in alerts))
 
 
-def alert_routes(reader: EventReader) -> APIRouter:
+def alert_routes(archive: NightArchive) -> APIRouter:
     """Return the routes of the alerts, their silences and the state of the night."""
-    router = APIRouter(tags=["alerts"])
+    router, reader = APIRouter(tags=["alerts"]), archive.reader
     camera, results, alert_store = reader.camera, reader.results, AlertStore(reader.results.engine)
 
     @router.get("/api/alerts", summary="The firing alerts")
     async def list_firing_alerts() -> AlertList:
         """Return the alerts that the alert bar on every page shows."""
-        return _make_alert_list(
-            await reader.query_results(lambda: alert_store.list_firing(camera.name, now=datetime.now(UTC)))
-        )
+        return _make_alert_list(await reader.query_results(lambda: alert_store.list_firing(camera.name, now=utc_now())))
 
     @router.get("/api/nights/{day_obs}/alerts", summary="All alerts of a night")
     async def list_night_alerts(
@@ -98,21 +101,19 @@ def alert_routes(reader: EventReader) -> APIRouter:
     @router.get("/api/exposures/{exposure_id}/acknowledged", summary="The acknowledged actions of an exposure")
     async def list_acknowledged_actions(exposure_id: ExposureId) -> list[Order]:
         """Return the actions of an exposure that must not be offered, because an acknowledged one replaces them."""
+        try:
+            current = (await archive.exposure(exposure_id)).row.current
+        except NotFoundError:
+            return []
+        acknowledged = (action for action in current.actions if action.state is ActionState.ACKNOWLEDGED)
+        return [from_attributes(Order, action) for action in acknowledged]
 
-        def read() -> list[Order]:
-            alerts = alert_store.list_firing(camera.name, now=datetime.now(UTC))
-            summaries = {
-                one.pipeline: one
-                for one in reversed(results.summary_versions(camera.name, exposure_id))
-                if one.run == PROMPT
-            }
-            return [
-                order
-                for one in summaries.values()
-                for order in AlertExposure.from_summary(one).list_acknowledged(alerts)
-            ]
-
-        return await reader.query_results(read)
+    @router.post("/api/exposures/{exposure_id}/acknowledged", status_code=204, summary="Acknowledge an exposure's move")
+    async def acknowledge_exposure(exposure_id: ExposureId, user: Author) -> None:
+        """Record that somebody carries out the move that an exposure orders, also if it has raised no alert."""
+        summary = await archive.read_main_summary(exposure_id)
+        for alert in await asyncio.to_thread(acknowledge_moves, results, camera, summary, by=user.name):
+            await reader.announce(EventKind.ALERT_CHANGED, "alerts", alert.to_event("seen"))
 
     @router.get("/api/alerts/{alert_id}", summary="One alert")
     async def get_alert(alert_id: AlertId) -> Alert:
@@ -132,11 +133,9 @@ def alert_routes(reader: EventReader) -> APIRouter:
     @router.post("/api/alerts/{alert_id}/seen", summary="Alias of acknowledge")
     async def acknowledge_alert(alert_id: AlertId, user: Author) -> Alert:
         """Acknowledge an alert. Browsers stop sounding it and it is not escalated, but it fires until it is resolved."""
-        alert = await asyncio.to_thread(
-            alert_store.acknowledge, camera.name, alert_id, by=user.name, now=datetime.now(UTC)
-        )
+        alert = await asyncio.to_thread(alert_store.acknowledge, camera.name, alert_id, by=user.name, now=utc_now())
         event_data = alert.to_event("seen")  # "seen" is the event stream's spelling of "acknowledged"
-        await reader.announce(EventKind.LOG_CHANGED, "alerts", event_data)
+        await reader.announce(EventKind.ALERT_CHANGED, "alerts", event_data)
         return alert
 
     router.include_router(_silence_routes(reader))
@@ -151,9 +150,7 @@ def _silence_routes(reader: EventReader) -> APIRouter:
     @router.get("/api/silences", summary="The active silences")
     async def active_silences() -> SilenceList:
         """Return the silences that have not ended."""
-        return SilenceList(
-            silences=await reader.query_results(lambda: silence_store.list_since(camera, datetime.now(UTC)))
-        )
+        return SilenceList(silences=await reader.query_results(lambda: silence_store.list_since(camera, utc_now())))
 
     @router.post("/api/alerts/{alert_id}/silence", summary="Silence an alert")
     async def add_silence(alert_id: AlertId, body: SilenceRequest, user: Author) -> Silence:
@@ -167,16 +164,16 @@ def _silence_routes(reader: EventReader) -> APIRouter:
             duration=timedelta(seconds=body.duration_s),
             by=user.name,
             reason=body.reason,
-            now=datetime.now(UTC),
+            now=utc_now(),
         )
-        await reader.announce(EventKind.LOG_CHANGED, "alerts", silence.to_event())
+        await reader.announce(EventKind.ALERT_CHANGED, "alerts", silence.to_event())
         return silence
 
     @router.delete("/api/silences/{silence_id}", summary="End a silence")
     async def expire_silence(silence_id: Annotated[int, Path(gt=0, le=2**53)], _: Author) -> Silence:
         """End a silence now. Receivers are notified of the suppressed alerts that are still firing."""
-        silence = await asyncio.to_thread(silence_store.expire, camera, silence_id, now=datetime.now(UTC))
-        await reader.announce(EventKind.LOG_CHANGED, "alerts", silence.to_event())
+        silence = await asyncio.to_thread(silence_store.expire, camera, silence_id, now=utc_now())
+        await reader.announce(EventKind.ALERT_CHANGED, "alerts", silence.to_event())
         return silence
 
     return router
@@ -196,9 +193,9 @@ def _night_state_routes(reader: EventReader) -> APIRouter:
 
         Every on-sky exposure sets the state back to ``observing``.
         """
-        change = NightStateChange(state=body.state, reason=body.reason, by=user.name, at=datetime.now(UTC))
+        change = NightStateChange(state=body.state, reason=body.reason, by=user.name, at=utc_now())
         await asyncio.to_thread(night_state_store.put, camera, change)
-        await reader.announce(EventKind.LOG_CHANGED, "alerts", change.to_event())
+        await reader.announce(EventKind.ALERT_CHANGED, "alerts", change.to_event())
         return change
 
     return router

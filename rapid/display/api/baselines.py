@@ -1,16 +1,17 @@
 """What the verdict has learned. Forgetting a field or a night requires an access token."""
 
 import asyncio
-from datetime import UTC, datetime
 from typing import Annotated
 
 from fastapi import APIRouter, Path, Query
 from pydantic import Field
 
 from rapid.base.http.access import Author
+from rapid.base.runtime.clock import utc_now
 from rapid.display.live.reader import EventReader
 from rapid.documents import NoExtraFieldsModel
 from rapid.errors import BadRequestError
+from rapid.job_queue.models import EventKind
 from rapid.stores.exclusions.models import MAX_NAME_LENGTH, MAX_REASON_LENGTH
 from rapid.stores.results.learned import LearnedStore
 from rapid.stores.results.learned_models import Learned
@@ -35,6 +36,10 @@ def baseline_routes(reader: EventReader) -> APIRouter:
     router = APIRouter(tags=["baselines"])
     camera, settings, engine = reader.camera.name, reader.settings, reader.results.engine
 
+    async def announce(entry: Forgetting) -> Forgetting:
+        await reader.announce(EventKind.LOG_CHANGED, "log", {"what": "baselines"})
+        return entry
+
     @router.get("/api/baselines", summary="What the verdict has learned")
     async def baselines(
         target: Annotated[
@@ -51,12 +56,12 @@ def baseline_routes(reader: EventReader) -> APIRouter:
             raise BadRequestError("field", "give either a field or a night")
 
         def store_change() -> Forgetting:
-            store, now = LearnedStore(engine, camera, run=settings.run), datetime.now(UTC)
+            store, now = LearnedStore(engine, camera, run=settings.run), utc_now()
             if request.night is not None:
                 return store.forget_night(request.night, author=user.name, now=now, reason=request.reason)
             return store.forget_field(request.field or "", author=user.name, now=now, reason=request.reason)
 
-        return await asyncio.to_thread(store_change)
+        return await announce(await asyncio.to_thread(store_change))
 
     @router.delete("/api/baselines/forgotten/{forgetting_id}", summary="Restore a field or a night")
     async def undo(
@@ -65,6 +70,6 @@ def baseline_routes(reader: EventReader) -> APIRouter:
     ) -> Forgetting:
         """Learn from a forgotten field or night again. The entry stays in the history."""
         store = ForgettingStore(engine)
-        return await asyncio.to_thread(store.undo, camera, forgetting_id, by=user.name, now=datetime.now(UTC))
+        return await announce(await asyncio.to_thread(store.undo, camera, forgetting_id, by=user.name, now=utc_now()))
 
     return router

@@ -1,30 +1,30 @@
 """The API behind the Cameras page: the newest exposure of each camera, with its verdict and its age."""
 
 from collections.abc import Sequence
-from contextlib import suppress
-from datetime import UTC, datetime
+from datetime import datetime
 from urllib.parse import quote
 
 from fastapi import APIRouter
 from pydantic import Field
 
-from rapid.alerts.rhythm import AnnouncedVisit, Beat
-from rapid.board.requests.models import PROMPT
-from rapid.definitions.camera.store import list_cameras, load_camera
-from rapid.definitions.exposure.ids import exposure_id_to_day_obs
+from payloads.verdict.current import CurrentVerdict
+from rapid.base.runtime.clock import utc_now
+from rapid.coordination.verdicts.decide import make_current_verdict
+from rapid.coordination.verdicts.last_image import LastImage
+from rapid.coordination.verdicts.reader import QueueNews, describe_stored_image, read_situation, select_last_exposures
+from rapid.definitions.camera.store import list_cameras
 from rapid.definitions.exposure.names import short_name_exposure
-from rapid.definitions.exposure.times import as_utc
-from rapid.definitions.pipeline.store import main_pipeline
+from rapid.display.current_headline import ShownVerdict, show_verdict
 from rapid.display.expired_products import prune_records
-from rapid.display.headline import Headline, make_empty_headline, make_verdict_headline
-from rapid.display.live.image_age import describe_last_image, make_beat
+from rapid.display.headline import Headline, HeadlineStatus, make_verdict_headline
 from rapid.display.live.reader import EventReader
-from rapid.display.models import LastImage
-from rapid.documents import NoExtraFieldsModel
-from rapid.errors import NotFoundError
+from rapid.display.live.summaries import read_hindsight
+from rapid.documents import NoExtraFieldsModel, from_attributes
+from rapid.judging.hindsight import NO_HINDSIGHT, read_stored_hindsight
 from rapid.stores.alerts.night_state import NightState, NightStateStore
+from rapid.stores.results.due import NightKey
 from rapid.stores.results.models import ExposureSummary
-from rapid.stores.results.newest import read_latest_summaries, select_newest_summaries
+from rapid.stores.results.newest import read_latest_summaries
 
 N_RECENT_SUMMARIES = 8
 """Number of summaries read per camera: enough for all pipelines of one exposure."""
@@ -35,7 +35,8 @@ class CameraState(NoExtraFieldsModel):
 
     camera: str
     address: str = Field(description="URL of the camera's display; empty if it is not configured.")
-    headline: Headline = Field(description="The grade of the newest exposure and its main reason.")
+    headline: Headline = Field(description="The grade that counts for the newest verdict, and its main reason.")
+    current: CurrentVerdict | None = Field(default=None, description="That verdict; null without one.")
     exposure_id: int | None = None
     day_obs: int | None = None
     seq_num: int | None = None
@@ -47,70 +48,23 @@ class CameraState(NoExtraFieldsModel):
     picture_url: str | None = Field(default=None, description="Path of that mosaic on this display.")
 
 
-def make_camera_state(
-    camera: str,
-    display_url: str,
-    recent_summaries: list[ExposureSummary],
-    *,
-    base_path: str = "",
-    earlier: Sequence[Beat] | None = None,
-    visits: Sequence[AnnouncedVisit] = (),
+def _make_state(
+    summary: ExposureSummary, current: ShownVerdict, last: LastImage | None, *, address: str, base_path: str
 ) -> CameraState:
-    """Return the current state of a camera from its most recent summaries.
-
-    Parameters
-    ----------
-    base_path
-        URL prefix under which the camera's products are served.
-    earlier
-        The rhythm of the exposures before the newest one; by default that of the summaries.
-    visits
-        The announced visits.
-    """
-    if not recent_summaries:
-        return CameraState(camera=camera, address=display_url, headline=make_empty_headline(None))
-    now = datetime.now(UTC)
-    newest_summaries = select_newest_summaries(recent_summaries, now=now)
-    summaries_by_pipeline = {summary.pipeline: summary for summary in newest_summaries}
-    if earlier is None:
-        beats = {
-            summary.exposure: make_beat(
-                summary.info, arrived_at=as_utc(summary.gathered_at or now), is_sky=summary.is_sky
-            )
-            for summary in recent_summaries
-            if summary.exposure != newest_summaries[0].exposure
-        }
-        earlier = sorted(beats.values(), key=lambda beat: beat.ended_at)
-    # An exposure has one summary per pipeline. The verdict is in that of its main pipeline, usually the quick look.
-    main_pipeline_summary = summaries_by_pipeline[
-        main_pipeline({name: summary.n_expected for name, summary in summaries_by_pipeline.items()})
-    ]
-    headline, camera_definition = make_verdict_headline(main_pipeline_summary.verdict), None
-    with suppress(NotFoundError):  # The definition of a camera that another display serves may be missing here.
-        camera_definition = load_camera(camera)
+    mosaic_key = summary.products.get("mosaic")
     return CameraState(
-        camera=camera,
-        address=display_url,
-        headline=headline,
-        exposure_id=main_pipeline_summary.exposure,
-        day_obs=exposure_id_to_day_obs(main_pipeline_summary.exposure),
-        seq_num=main_pipeline_summary.seq_num,
-        short_name=short_name_exposure(main_pipeline_summary.exposure, main_pipeline_summary.info),
-        gathered_at=main_pipeline_summary.gathered_at,
-        last=describe_last_image(
-            main_pipeline_summary.exposure,
-            headline.word,
-            camera_definition,
-            arrived_at=None if main_pipeline_summary.gathered_at is None else as_utc(main_pipeline_summary.gathered_at),
-            info=main_pipeline_summary.info,
-            is_sky=main_pipeline_summary.is_sky,
-            earlier=earlier,
-            visits=visits,
-        ),
-        picture=main_pipeline_summary.products.get("mosaic"),
-        picture_url=f"{base_path}/products/{quote(mosaic_key)}"
-        if (mosaic_key := main_pipeline_summary.products.get("mosaic"))
-        else None,
+        camera=summary.camera,
+        address=address,
+        headline=current.headline,
+        current=from_attributes(CurrentVerdict, current),
+        exposure_id=summary.exposure,
+        day_obs=summary.day_obs,
+        seq_num=summary.seq_num,
+        short_name=short_name_exposure(summary.exposure, summary.info),
+        gathered_at=summary.gathered_at,
+        last=last and last.model_copy(update={"word": current.headline.word}),
+        picture=mosaic_key,
+        picture_url=f"{base_path}/products/{quote(mosaic_key)}" if mosaic_key else None,
     )
 
 
@@ -121,14 +75,11 @@ def camera_routes(readers: Sequence[EventReader]) -> APIRouter:
     @router.get("/api/cameras", tags=["cameras"], summary="All cameras, each with its newest exposure")
     async def cameras() -> list[CameraState]:
         """Return the cameras that this display serves, followed by others that have stored results or a display URL."""
-        states = [
-            await _read_camera_state(reader, reader.settings.camera, reader.settings.now_page_path)
-            for reader in readers
-        ]
+        states = [await _read_served_camera(reader) for reader in readers]
         served_names, display_urls = {state.camera for state in states}, readers[0].settings.other_displays
         for name in dict.fromkeys([*display_urls, *list_cameras()]):
             if name not in served_names:
-                state = await _read_camera_state(readers[0], name, display_urls.get(name, ""))
+                state = await _read_other_camera(readers[0], name, display_urls.get(name, ""))
                 if state.exposure_id is not None or state.address:
                     states.append(state)
         return states
@@ -136,29 +87,47 @@ def camera_routes(readers: Sequence[EventReader]) -> APIRouter:
     return router
 
 
-async def _read_camera_state(reader: EventReader, camera: str, display_url: str) -> CameraState:
-    state = await _read_newest_exposure(reader, camera, display_url)
-    night = await reader.query_results(lambda: NightStateStore(reader.results.engine).current(camera))
-    return state.model_copy(update={"night_state": night.state})
+async def _read_served_camera(reader: EventReader) -> CameraState:
+    """Return the state of a camera whose night this display follows. It has the verdict that *Now* shows."""
+    if reader.night.day_obs is not None:
+        await read_hindsight(reader, reader.night.day_obs)
+    await reader.read_people()
+    night, address = reader.night, reader.settings.now_page_path
+    state = CameraState(camera=reader.camera.name, address=address, headline=night.headline)
+    if (exposure_id := night.situation.newest.exposure_id) in night.exposures and exposure_id is not None:
+        row, summary = night.row(exposure_id), night.exposures[exposure_id].main_batch.summary
+        if summary is None:
+            state = from_attributes(
+                CameraState, row, camera=state.camera, address=address, headline=row.current.headline, current=None
+            )
+        else:
+            last = reader.last_image
+            (summary,) = await prune_records(reader.products, [summary])
+            state = _make_state(summary, row.current, last, address=address, base_path=reader.settings.base_path)
+    return state.model_copy(update={"night_state": reader.night_state})
 
 
-async def _read_newest_exposure(reader: EventReader, camera: str, display_url: str) -> CameraState:
-    run, results = reader.settings.run, reader.results
-    recent_summaries = await reader.query_results(
-        lambda: (
-            read_latest_summaries(results, camera, limit=N_RECENT_SUMMARIES)
-            if run == PROMPT
-            else results.summaries(camera, limit=N_RECENT_SUMMARIES, run=run)
+async def _read_other_camera(reader: EventReader, camera: str, address: str) -> CameraState:
+    """Return the state of a camera of which this display knows only the stored results, if any."""
+    results, now = reader.results, utc_now()
+
+    def read() -> CameraState:
+        stored = select_last_exposures(read_latest_summaries(results, camera, limit=N_RECENT_SUMMARIES), now=now)
+        if not stored:
+            reason = "This display has none of its results. Open its own display."
+            headline = Headline(mark=HeadlineStatus.NO_IMAGE, word="Not known here", reason=reason)
+            return CameraState(camera=camera, address=address, headline=headline)
+
+        night = NightKey(camera, stored[0].run, stored[0].day_obs)
+        situation = read_situation(results, camera, night.day_obs, QueueNews(stoppage=""))
+        summary = next((one for one in stored if one.exposure == situation.newest.exposure_id), stored[0])
+        summary = (read_stored_hindsight(results, night) or NO_HINDSIGHT).revise_one(summary)
+        current = show_verdict(
+            make_current_verdict(summary.exposure, summary, situation), make_verdict_headline(summary.verdict)
         )
-    )
-    base_path = reader.settings.base_path
-    if camera != reader.settings.camera:  # Other cameras may keep their products in another store.
-        return make_camera_state(camera, display_url, recent_summaries, base_path=base_path)
-    return make_camera_state(
-        camera,
-        display_url,
-        await prune_records(reader.products, select_newest_summaries(recent_summaries, now=datetime.now(UTC))),
-        base_path=base_path,
-        earlier=reader.night.earlier_beats,
-        visits=reader.announced_visits,
-    )
+        last = describe_stored_image(stored, now=now)
+        return _make_state(summary, current, last, address=address, base_path=reader.settings.base_path)
+
+    state = await reader.query_results(read)
+    night = await reader.query_results(lambda: NightStateStore(results.engine).current(camera))
+    return state.model_copy(update={"night_state": night.state})

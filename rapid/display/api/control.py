@@ -13,9 +13,9 @@ from rapid.base.http.error_responses import (
     ConflictError,
     PreconditionFailedError,
 )
-from rapid.board.control.models import ControlChange, ControlDocument
-from rapid.board.control.rules import MAX_REASON_LENGTH
-from rapid.board.control.store import MAX_LOG_ENTRIES, AsyncControlStore, VersionChangedError
+from rapid.coordination.control.models import ControlChange, ControlDocument
+from rapid.coordination.control.rules import MAX_REASON_LENGTH
+from rapid.coordination.control.store import MAX_LOG_ENTRIES, AsyncControlStore, VersionChangedError
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.patterns import PatternError, describe_patterns, parse_pattern
 from rapid.documents import NoExtraFieldsModel
@@ -181,7 +181,8 @@ def control_routes(store: AsyncControlStore) -> APIRouter:
                     {"patterns": {name: None}}, by=principal.name, door=source or DEFAULT_SOURCE, reason=reason
                 )
         except BadRequestError as error:
-            raise ConflictError(f"{name} is in use: {error.message}", field=error.field) from error
+            message = f"The pattern {name} is in use. Change the setting {error.field} first."
+            raise ConflictError(message, field=error.field) from error
         return _set_etag(response, document)
 
     @router.get("/api/patterns", summary="Named patterns, or the detectors of an expression")

@@ -1,13 +1,14 @@
 """HTTP routes to exclude detectors and amplifiers from processing. Changes require an access token."""
 
 import asyncio
-from datetime import UTC, datetime
+from datetime import datetime
 from typing import Annotated
 
 from fastapi import APIRouter, Path, Query, Response
 from pydantic import BaseModel, Field
 
 from rapid.base.http.access import Author
+from rapid.base.runtime.clock import utc_now
 from rapid.definitions.exposure.identifier_fields import AS_DETECTOR
 from rapid.definitions.exposure.stored_metadata import StoredMetadata
 from rapid.display.api.query_checks import check_detector
@@ -95,7 +96,7 @@ def exclusion_routes(reader: EventReader) -> APIRouter:
         limit: Annotated[int, Query(ge=1, le=1000)] = 200,
     ) -> ExclusionList:
         """Return excluded detectors and amps with reason, author and validity."""
-        now = datetime.now(UTC)
+        now = utc_now()
         check_detector(camera, detector)
         if history:
             records = await reader.query_results(
@@ -112,12 +113,12 @@ def exclusion_routes(reader: EventReader) -> APIRouter:
     async def exclusion(exclusion_id: ExclusionId) -> ExclusionView:
         """Return one exclusion, whether or not it is active."""
         record = await reader.query_results(lambda: store.get(camera.name, exclusion_id))
-        return make_view([record], datetime.now(UTC)).exclusions[0]
+        return make_view([record], utc_now()).exclusions[0]
 
     @router.post("/api/exclusions", status_code=201, summary="Exclude detectors or amps")
     async def exclude(request: ExclusionRequest, user: Author, response: Response) -> ExclusionList:
         """Exclude the given detectors and amplifiers atomically, by default from the next exposure on."""
-        now = datetime.now(UTC)
+        now = utc_now()
         targets = parse_targets(request.targets, camera)
         begin = (
             parse_validity_time(request.valid_from, "valid_from")
@@ -153,7 +154,7 @@ def exclusion_routes(reader: EventReader) -> APIRouter:
         group: Annotated[bool, Query(description="Also end the others that were made in the same step.")] = False,
     ) -> ExclusionView:
         """End an exclusion. It stays in the history, with the user who ended it."""
-        now = datetime.now(UTC)
+        now = utc_now()
         end_time = parse_validity_time(at, "at") if at else get_next_exposure_start(now)
         ended_exclusion = await asyncio.to_thread(
             store.end,

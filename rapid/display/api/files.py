@@ -89,7 +89,7 @@ def products_routes(store: ProductsStore) -> APIRouter:
 
 
 def _read_product(store: ProductsStore, key: str) -> bytes:
-    """Read a product. In source catalogues from older releases, whose WCS was mirrored, correct the sky coordinates."""
+    """Read a product. In source catalogues whose WCS was mirrored, correct the sky coordinates."""
     data = store.get(key)
     camera, _, key_after_camera = key.partition("/")
     detector, _, product_name = key_after_camera.rpartition("/")[2].partition(".")

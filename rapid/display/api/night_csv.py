@@ -5,8 +5,7 @@ from collections.abc import Iterable, Sequence
 from rapid.base.text.tables import format_csv
 from rapid.definitions.exposure.times import tai_to_utc
 from rapid.display.models import ExposureRow
-from rapid.stores.nightlog.models import LogEntry, collect_flags
-from rapid.stores.nightlog.night import Night
+from rapid.stores.nightlog.models import LogEntry
 
 EXPOSURE_COLUMNS = (
     "exposure_id",
@@ -42,24 +41,18 @@ FIRST_METRICS = ("psf_e_median", "psf_fwhm_arcsec_median", "sky_level_e_median",
 """Columns that a night has before its first summary, so that a script which polls it finds them."""
 
 
-def night_as_csv(
-    rows: Sequence[ExposureRow], observed: Night, log: Iterable[LogEntry] = (), unmeasured: Iterable[str] = ()
-) -> str:
+def night_as_csv(rows: Sequence[ExposureRow], log: Iterable[LogEntry] = (), unmeasured: Iterable[str] = ()) -> str:
     """Return rows as CSV, oldest first; a column for every metric that any exposure has.
 
     Parameters
     ----------
-    observed
-        The night with the grades that observers have set.
     log
-        The entries of the night log, which provide each exposure's flag and comments.
+        The entries of the night log, which provide each exposure's comments.
     unmeasured
         Further metrics, which keep their columns although they may have no value in this night.
     """
-    entries = list(log)
-    flags = collect_flags(entries)
     comments: dict[int, list[str]] = {}
-    for entry in entries:
+    for entry in log:
         if entry.exposure_id is not None and entry.text:
             comments.setdefault(entry.exposure_id, []).append(f"{entry.author}: {' '.join(entry.text.split())}")
     measured = {key for row in rows for key in row.metrics}
@@ -70,13 +63,13 @@ def night_as_csv(
         row.metrics
         | row.model_dump(mode="json", include={*EXPOSURE_COLUMNS, "file_name"})
         | {
-            "flag": flags.get(row.exposure_id),
+            "flag": row.current.flag,
             "comments": " | ".join(comments.get(row.exposure_id, [])),
             "verdict": row.headline.mark.value,
             "reason": row.headline.reason,
             "begin_utc": tai_to_utc(row.begin),
-            "grade": observed.observer_overrides.get(row.exposure_id, row.headline.mark).value,
-            "override": observed.override_reasons.get(row.exposure_id),
+            "grade": row.current.headline.mark.value,
+            "override": row.current.note,
         }
         for row in reversed(rows)
     )

@@ -1,8 +1,9 @@
 """HTTP routes for the night log, the observers' comments and quality flags. Writing requires an access token."""
 
 import asyncio
+from collections.abc import Callable
 from contextlib import suppress
-from datetime import UTC, datetime
+from functools import partial
 from typing import Annotated
 
 from fastapi import APIRouter, Path, Query, Response
@@ -10,8 +11,9 @@ from pydantic import BaseModel, Field
 
 from payloads.verdict.verdict import Judgement
 from rapid.base.http.access import Author, Principal
+from rapid.base.runtime.clock import utc_now
 from rapid.base.text.people import UNNAMED_TOKEN
-from rapid.board.campaign.named_exposures import ExposureLookup
+from rapid.coordination.campaign.named_exposures import ExposureLookup
 from rapid.definitions.exposure.identifier_fields import AS_DAY, AS_EXPOSURE
 from rapid.definitions.exposure.ids import exposure_id_to_day_obs
 from rapid.display.api.query_checks import check_exposures
@@ -22,7 +24,8 @@ from rapid.errors import BadRequestError, NotFoundError
 from rapid.job_queue.models import EventKind
 from rapid.stores.nightlog.export import as_csv
 from rapid.stores.nightlog.models import MAX_TEXT_LENGTH, Flag, LogEntry, collect_flags
-from rapid.stores.nightlog.night import name_entries, read_observer_grades
+from rapid.stores.nightlog.night import name_entries
+from rapid.stores.nightlog.opinions import decide_grades, read_opinions
 from rapid.stores.nightlog.store import NightLog
 
 EntryId = Annotated[int, Path(gt=0, le=2**53, description="Entry id.")]
@@ -58,6 +61,12 @@ class LogRequest(NoExtraFieldsModel):
     force: bool = Field(default=False, description="Also write about an exposure that does not exist.")
 
 
+class EditRequest(NoExtraFieldsModel):
+    """The new text of an entry."""
+
+    text: str = Field(max_length=2 * MAX_TEXT_LENGTH)
+
+
 def name_observer(user: Principal) -> str:
     """Return the author of a user's entries. Whoever has given no name, and has a token without one, is the observer."""
     return "observer" if user.name == UNNAMED_TOKEN else user.name
@@ -79,17 +88,20 @@ def log_routes(archive: NightArchive, known_exposures: ExposureLookup) -> APIRou
         event_data = {"what": action, "id": entry.id, "day_obs": entry.day_obs, "exposure_id": entry.exposure_id}
         await reader.announce(EventKind.LOG_CHANGED, "log", event_data)
 
-    def make_view(day_obs: int, entries: list[LogEntry]) -> NightLogView:
-        grades, _ = read_observer_grades(results, camera, day_obs)
-        named = name_entries(results, entries)
-        return NightLogView(day_obs=day_obs, entries=named, flags=collect_flags(entries), verdicts=grades)
+    async def make_view(day_obs: int, read_entries: Callable[[], list[LogEntry]]) -> NightLogView:
+        entries = await reader.query_results(lambda: name_entries(results, read_entries()))
+        opinions = await reader.query_results(partial(read_opinions, results, camera, day_obs))
+        computed = {}
+        for exposure_id in (one for one, opinion in opinions.items() if opinion.flag is Flag.QUESTIONABLE):
+            with suppress(NotFoundError):  # Only this flag depends on the computed grade.
+                computed[exposure_id] = await archive.judgement(exposure_id)
+        grades, _ = decide_grades(opinions, computed)
+        return NightLogView(day_obs=day_obs, entries=entries, flags=collect_flags(entries), verdicts=grades)
 
     @router.get("/api/log/{day_obs}", summary="The night log")
     async def night_log(day_obs: DayObs, history: IncludeHistory = False) -> NightLogView:
         """Return comments and flags of a night, and the current flag of each exposure."""
-        return await reader.query_results(
-            lambda: make_view(day_obs, store.entries(camera, day_obs=day_obs, history=history))
-        )
+        return await make_view(day_obs, partial(store.entries, camera, day_obs=day_obs, history=history))
 
     @router.get("/api/log/{day_obs}/csv", summary="The night log as CSV", response_class=Response)
     async def night_log_csv(day_obs: DayObs) -> Response:
@@ -102,9 +114,7 @@ def log_routes(archive: NightArchive, known_exposures: ExposureLookup) -> APIRou
     async def exposure_log(exposure_id: ExposureId, history: IncludeHistory = False) -> NightLogView:
         """Return comments and flags of an exposure."""
         day_obs = exposure_id_to_day_obs(exposure_id)
-        view = await reader.query_results(
-            lambda: make_view(day_obs, store.entries(camera, exposure_id=exposure_id, history=history))
-        )
+        view = await make_view(day_obs, partial(store.entries, camera, exposure_id=exposure_id, history=history))
         view.verdicts = {exposure_id: view.verdicts[exposure_id]} if exposure_id in view.verdicts else {}
         return view
 
@@ -128,7 +138,7 @@ def log_routes(archive: NightArchive, known_exposures: ExposureLookup) -> APIRou
             camera,
             day_obs,
             author=name_observer(user),
-            now=datetime.now(UTC),
+            now=utc_now(),
             text=request.text,
             exposure_id=request.exposure_id,
             flag=request.flag,
@@ -139,10 +149,25 @@ def log_routes(archive: NightArchive, known_exposures: ExposureLookup) -> APIRou
         await announce_change(entry, "replaced" if request.replaces else "written")
         return entry
 
+    @router.patch("/api/log/{entry_id}", summary="Edit an entry")
+    async def edit(entry_id: EntryId, request: EditRequest, user: Author) -> LogEntry:
+        """Replace an entry by one with another text. The earlier text stays in the history."""
+        author, now = name_observer(user), utc_now()
+        entry = await asyncio.to_thread(store.edit, camera, entry_id, text=request.text, author=author, now=now)
+        await announce_change(entry, "replaced")
+        return entry
+
+    @router.post("/api/log/{entry_id}/restoration", status_code=201, summary="Restore a retracted entry")
+    async def restore(entry_id: EntryId, _: Author) -> LogEntry:
+        """Write a retracted entry again, with its author and time."""
+        entry = await asyncio.to_thread(store.restore, camera, entry_id)
+        await announce_change(entry, "written")
+        return entry
+
     @router.delete("/api/log/{entry_id}", summary="Retract an entry")
     async def retract(entry_id: EntryId, user: Author) -> LogEntry:
         """Retract an entry. It stays in the history, with the user who retracted it."""
-        entry = await asyncio.to_thread(store.retract, camera, entry_id, by=name_observer(user), now=datetime.now(UTC))
+        entry = await asyncio.to_thread(store.retract, camera, entry_id, by=name_observer(user), now=utc_now())
         await announce_change(entry, "retracted")
         return entry
 

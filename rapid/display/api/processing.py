@@ -1,12 +1,12 @@
 """The routes that say how exposures were processed: versions, timelines, failed jobs, quarantined raws and the queue."""
 
 import contextlib
-from datetime import UTC, datetime
 from typing import Any
 
 from fastapi import APIRouter
 
-from rapid.board.publishing.store import get_sent
+from rapid.base.runtime.clock import utc_now
+from rapid.coordination.publishing.store import get_sent
 from rapid.definitions.exposure.times import as_utc
 from rapid.display.api.routes import DetectorId, ExposureId
 from rapid.display.expired_products import prune_records
@@ -90,7 +90,7 @@ def processing_routes(archive: NightArchive) -> APIRouter:
         """Return the state of the job queue."""
         document = (await reader.query_redis(reader.job_queue.status())).model_dump(mode="json")
         return StatusView(
-            server_time=datetime.now(UTC),
+            server_time=utc_now(),
             workers=document.pop("workers"),
             board=document,
             sources=reader.backend_health,

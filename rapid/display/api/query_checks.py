@@ -4,9 +4,9 @@ Each error names the invalid field and the valid values.
 """
 
 from collections.abc import Iterable
-from datetime import UTC, datetime
 
-from rapid.board.campaign.named_exposures import EnteredExposures, ExposureLookup
+from rapid.base.runtime.clock import utc_now
+from rapid.coordination.campaign.named_exposures import EnteredExposures, ExposureLookup
 from rapid.definitions.calib_kinds import CALIB_KINDS
 from rapid.definitions.camera.models import Camera
 from rapid.display.live.reader import EventReader
@@ -14,7 +14,7 @@ from rapid.errors import BadRequestError
 from rapid.stores.results.store import ResultsStore
 
 
-class UnknownExposureError(BadRequestError):
+class UnknownSubjectError(BadRequestError):
     """A change refers to an exposure that does not exist. Set ``force`` to make the change anyway."""
 
     code = "unknown_exposure"
@@ -23,14 +23,12 @@ class UnknownExposureError(BadRequestError):
 async def check_exposures(
     reader: EventReader, known_exposures: ExposureLookup, requested_exposures: Iterable[EnteredExposures], *, field: str
 ) -> None:
-    """Raise `UnknownExposureError` if an exposure does not exist. The message suggests the nearest existing one."""
+    """Raise `UnknownSubjectError` if an exposure does not exist. The message suggests the nearest existing one."""
     current_night_ids = reader.night.exposures.keys()
     not_in_memory = [(text, ids) for text, ids in requested_exposures if current_night_ids.isdisjoint(ids)]
-    error_message = await reader.query_results(
-        lambda: known_exposures.explain_unknown(not_in_memory, now=datetime.now(UTC))
-    )
+    error_message = await reader.query_results(lambda: known_exposures.explain_unknown(not_in_memory, now=utc_now()))
     if error_message is not None:
-        raise UnknownExposureError(field, f'{error_message} (to proceed anyway, add "force": true)')
+        raise UnknownSubjectError(field, f'{error_message} (to proceed anyway, add "force": true)')
 
 
 def check_detector(camera: Camera, detector: int | None) -> None:

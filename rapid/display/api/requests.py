@@ -19,10 +19,10 @@ from starlette.responses import JSONResponse, StreamingResponse
 from rapid.base.http.access import Author
 from rapid.base.http.error_responses import make_error_body
 from rapid.base.runtime.backoff import wait_for_event
-from rapid.board.control.store import AsyncControlStore
-from rapid.board.requests.archive import RequestArchive
-from rapid.board.requests.checks import check_spec
-from rapid.board.requests.models import (
+from rapid.coordination.control.store import AsyncControlStore
+from rapid.coordination.requests.archive import RequestArchive
+from rapid.coordination.requests.checks import check_spec
+from rapid.coordination.requests.models import (
     CLIENT_KEY_PATTERN,
     REQUEST_ID_PATTERN,
     RequestChange,
@@ -31,8 +31,8 @@ from rapid.board.requests.models import (
     RequestState,
     request_schema,
 )
-from rapid.board.requests.reading import read_request
-from rapid.board.requests.store import AsyncRequestQueue
+from rapid.coordination.requests.reading import read_request
+from rapid.coordination.requests.store import AsyncRequestQueue
 from rapid.definitions.pipeline.store import default_pipeline_registry
 from rapid.display.api.waiters import WaitingClients
 from rapid.errors import BadRequestError, NotFoundError, RapidError

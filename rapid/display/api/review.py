@@ -1,7 +1,6 @@
 """HTTP routes for the review of a night: grades for many exposures at once, and the observers' limits."""
 
 import asyncio
-from datetime import UTC, datetime
 from typing import Annotated, Literal
 
 from fastapi import APIRouter, Path
@@ -9,16 +8,18 @@ from pydantic import BaseModel, Field
 
 from payloads.verdict.grades import Judgement, LimitedQuantity
 from rapid.base.http.access import Author
+from rapid.base.runtime.clock import utc_now
 from rapid.display.api.nightlog import name_observer
 from rapid.display.api.routes import DayObs
 from rapid.display.live.archive import NightArchive
+from rapid.display.live.summaries import read_stored_summaries, wait_for_hindsight
 from rapid.documents import NoExtraFieldsModel
 from rapid.errors import BadRequestError
 from rapid.job_queue.models import EventKind
-from rapid.reports.limit_trials import GENEROUS_LIMITS, LimitTrial, LimitTrials
+from rapid.reports.limit_trials import LimitTrial, LimitTrials, list_unexplained_overrides
 from rapid.stores.nightlog.models import MAX_TEXT_LENGTH
 from rapid.stores.nightlog.store import NightLog
-from rapid.stores.results.observer_limits import ObserverLimit, ObserverLimitStore
+from rapid.stores.results.observer_limits import OBSERVERS_QUANTITIES, ObserverLimit, ObserverLimitStore
 
 Ids = Annotated[list[Annotated[int, Field(gt=0, le=2**53)]], Field(min_length=1, max_length=20_000)]
 Limit = Annotated[float, Field(ge=1e-4, le=1e6, description="In the unit of the check; the FWHM is at the zenith.")]
@@ -46,8 +47,8 @@ class LimitRequest(NoExtraFieldsModel):
 
     def check(self) -> tuple[LimitedQuantity, float]:
         """Return the quantity and the limit; raises `BadRequestError` if an observer cannot set it."""
-        if self.requirement not in GENEROUS_LIMITS:
-            raise BadRequestError("requirement", f"must be one of {', '.join(GENEROUS_LIMITS)}")
+        if self.requirement not in OBSERVERS_QUANTITIES:
+            raise BadRequestError("requirement", f"must be one of {', '.join(OBSERVERS_QUANTITIES)}")
         try:
             return self.requirement, self.requirement.check_limit(self.limit)
         except ValueError as error:
@@ -66,7 +67,11 @@ def review_routes(archive: NightArchive) -> APIRouter:
     reader, results, settings = archive.reader, archive.reader.results, archive.reader.settings
     router = APIRouter(prefix="/api/nights/{day_obs}", tags=["night log"])
     camera, log, limits = archive.camera.name, NightLog(results.engine), ObserverLimitStore(results.engine)
-    trials = LimitTrials(results, camera, run=settings.run, requirements=settings.requirements)
+
+    async def open_trials(day_obs: int) -> LimitTrials:
+        hindsight = await wait_for_hindsight(reader, day_obs)
+        summaries = await read_stored_summaries(reader, day_obs)
+        return LimitTrials(results, archive.camera, day_obs, summaries, hindsight, requirements=settings.requirements)
 
     async def announce(what: str, day_obs: int) -> None:
         await reader.announce(EventKind.LOG_CHANGED, "log", {"what": what, "day_obs": day_obs})
@@ -75,7 +80,7 @@ def review_routes(archive: NightArchive) -> APIRouter:
     async def grade(day_obs: DayObs, request: GradeRequest, user: Author) -> LogEntryIds:
         """Write an entry for each exposure into the night log. Send the response to `retractions` to undo this."""
         computed = await archive.read_shown_grades(day_obs, request.exposure_ids)
-        author, now = name_observer(user), datetime.now(UTC)
+        author, now = name_observer(user), utc_now()
         entry_ids = await asyncio.to_thread(
             log.grade, camera, computed, request.verdict, author=author, now=now, text=request.text
         )
@@ -85,35 +90,37 @@ def review_routes(archive: NightArchive) -> APIRouter:
     @router.post("/retractions", status_code=204, summary="Retract several entries")
     async def retract(day_obs: DayObs, request: LogEntryIds, user: Author) -> None:
         """Retract entries of the night log, so that earlier grades count again. They stay in the history."""
-        await asyncio.to_thread(
-            log.retract_all, camera, request.entry_ids, by=name_observer(user), now=datetime.now(UTC)
-        )
+        await asyncio.to_thread(log.retract_all, camera, request.entry_ids, by=name_observer(user), now=utc_now())
         await announce("graded", day_obs)
 
     @router.get("/limits", summary="The observers' limits, and a suggested one")
     async def list_limits(day_obs: DayObs) -> NightLimits:
         """Return the accepted limits that apply to a night, and a limit that would explain its overrides."""
-        return await reader.query_results(
-            lambda: NightLimits(accepted=limits.list_in_force(camera, day_obs), suggestion=trials.suggest(day_obs))
-        )
+        suggestion = None
+        if overridden := await reader.query_results(lambda: list_unexplained_overrides(results, camera, day_obs)):
+            trials = await open_trials(day_obs)
+            suggestion = await reader.query_results(lambda: trials.suggest(overridden))
+        accepted = await reader.query_results(lambda: limits.list_in_force(camera, day_obs))
+        return NightLimits(accepted=accepted, suggestion=suggestion)
 
     @router.get("/limits/trial", summary="What a limit would reject")
     async def try_limit(day_obs: DayObs, requirement: LimitedQuantity, limit: Limit) -> LimitTrial:
         """Compare the night's exposures with a limit, as the verdict would. Nothing is stored."""
         LimitRequest(requirement=requirement, limit=limit).check()
-        return await reader.query_results(lambda: trials.try_limit(day_obs, requirement, limit))
+        trials = await open_trials(day_obs)
+        return await reader.query_results(lambda: trials.try_limit(requirement, limit))
 
     @router.post("/limits", status_code=204, summary="Accept a limit")
     async def accept(day_obs: DayObs, request: LimitRequest, user: Author) -> None:
         """Apply a limit to this night and to all later ones. An exposure beyond it is Bad."""
-        author, now = name_observer(user), datetime.now(UTC)
+        author, now = name_observer(user), utc_now()
         await asyncio.to_thread(limits.accept, camera, day_obs, *request.check(), author=author, now=now)
         await announce("limit", day_obs)
 
     @router.delete("/limits/{limit_id}", status_code=204, summary="Remove a limit")
     async def remove(day_obs: DayObs, limit_id: Annotated[int, Path(gt=0, le=2**53)], user: Author) -> None:
         """Remove an accepted limit from all nights."""
-        await asyncio.to_thread(limits.remove, camera, limit_id, by=name_observer(user), now=datetime.now(UTC))
+        await asyncio.to_thread(limits.remove, camera, limit_id, by=name_observer(user), now=utc_now())
         await announce("limit", day_obs)
 
     return router

@@ -25,7 +25,6 @@ from rapid.display.models import (
     CameraView,
     ExposureView,
     Health,
-    MovieView,
     NightCount,
     NightView,
     NowView,
@@ -59,7 +58,8 @@ def api_routes(archive: NightArchive) -> APIRouter:
     async def now() -> NowView:
         """Return the current state of the newest exposure, and the event id from which to follow `/api/events`.
 
-        Its verdict is the computed one. `/api/log/{day_obs}` has the grades that observers have set.
+        `headline` is that of the computed verdict. In each row, `current` has the grade that counts, the state of each
+        action, and whether the verdict is still current.
         """
         return await archive.now_without_expired()
 
@@ -104,8 +104,7 @@ def api_routes(archive: NightArchive) -> APIRouter:
             lambda: NightLog(results.engine).entries(archive.camera.name, day_obs=day_obs)
         )
         unmeasured = await archive.list_unmeasured_metrics(view.exposures)
-        observed = await reader.query_results(lambda: grade_night(results, archive.camera.name, day_obs, ()))
-        text = await asyncio.to_thread(night_as_csv, view.exposures, observed, log_entries, unmeasured)
+        text = await asyncio.to_thread(night_as_csv, view.exposures, log_entries, unmeasured)
         name = f"{archive.camera.name}_{day_obs}.csv"
         headers = {"Content-Disposition": f'attachment; filename="{name}"'}
         if warnings := await reader.query_results(lambda: describe_unprocessed(results, archive.camera, day_obs)):
@@ -139,11 +138,6 @@ def api_routes(archive: NightArchive) -> APIRouter:
             return describe_last_hour(night, has_pixel_scale=archive.camera.has_pixel_scale)
 
         return await reader.query_results(describe)
-
-    @router.get("/api/nights/{day_obs}/movie", tags=["exposures"], summary="URL of a night's movie")
-    async def movie(day_obs: DayObs) -> MovieView | None:
-        """Return the URL of a night's movie and the exposure of each frame; null if there is no movie yet."""
-        return await archive.movie(day_obs)
 
     @router.get(
         "/api/events",
@@ -193,9 +187,8 @@ async def _stream_events(reader: EventReader, after: str | None) -> AsyncIterato
         # Send the first bytes at once, so that the browser knows that it is connected.
         backend_states = [backend.model_dump(mode="json") for backend in reader.backend_health]
         last_image_json = None if (last_image := reader.last_image) is None else last_image.model_dump(mode="json")
-        initial_events = (
-            ServerSentEvent.make("sources", {"sources": backend_states, "last": last_image_json}).frame + heartbeat()
-        )
-        yield b"retry: 1000\n\n" + initial_events
+        sources = ServerSentEvent.make("sources", {"sources": backend_states, "last": last_image_json}).frame
+        # A tab that is level with the browser's shared stream leaves its own one at the first heartbeat.
+        yield b"retry: 1000\n\n" + sources + subscriber.take_repeated() + heartbeat()
         async for frame in subscriber.frames(heartbeat_s=reader.settings.heartbeat_s):
             yield frame

@@ -2,12 +2,14 @@
 
 import asyncio
 from concurrent.futures import Future
+from typing import Annotated
 
-from fastapi import APIRouter
+from fastapi import APIRouter, Query
 
 from payloads.night.season import Season, add_up_season
 from payloads.night.targets import CountedExposure
 from rapid.base.http.fair_queue import release_slot
+from rapid.definitions.exposure.target_names import normalise_target
 from rapid.display.live.reader import EventReader
 from rapid.display.live.summaries import PAGE_TIMEOUT_S, wait_for_settling
 from rapid.reports.keepers import GradedNight
@@ -40,5 +42,10 @@ def target_routes(reader: EventReader) -> APIRouter:
             return await reader.query_results(
                 lambda: add_up_season({day: read_night(day, is_settled=is_settled) for day in days}, reader.camera)
             )
+
+    @router.get("/api/targets/key", summary="The key of a target's name")
+    async def target_key(name: Annotated[str, Query(max_length=200)]) -> str:
+        """Return the key that all spellings of a name share. A night's rows have theirs in `target_keys`."""
+        return normalise_target(name)
 
     return router

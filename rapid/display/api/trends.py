@@ -2,13 +2,13 @@
 
 import asyncio
 from dataclasses import dataclass
-from datetime import UTC, datetime
 from typing import Annotated, Any
 
 from fastapi import APIRouter, Depends, Path, Query
 from pydantic import AfterValidator, BaseModel, BeforeValidator, Field
 
 from payloads.trend.models import (
+    SKY_IMAGE_TYPE,
     AlarmState,
     AmpDrift,
     CalibBoundary,
@@ -18,6 +18,7 @@ from payloads.trend.models import (
     SeriesSummary,
 )
 from rapid.base.http.access import Author
+from rapid.base.runtime.clock import utc_now
 from rapid.definitions.exposure.identifier_fields import AS_DETECTOR
 from rapid.definitions.exposure.identifier_parsing import find_detector, parse_day
 from rapid.definitions.metrics import check_metric
@@ -28,6 +29,7 @@ from rapid.documents import NoExtraFieldsModel
 from rapid.errors import BadRequestError
 from rapid.stores.trends.alarms import MAX_REASON_LENGTH, AlarmStore
 from rapid.stores.trends.events import EventStore
+from rapid.stores.trends.sky import SkyTrendStore
 from rapid.stores.trends.store import TrendStore
 
 AlarmId = Annotated[int, Path(gt=0, le=2**53, description="Alarm id.")]
@@ -44,9 +46,9 @@ LastDay = Annotated[
 class TrendSelection:
     """The query parameters that select the exposures of a trend."""
 
-    image_type: Annotated[str | None, Query(max_length=32, description="Only this image type: bias, dark or flat.")] = (
-        None
-    )
+    image_type: Annotated[
+        str | None, Query(max_length=32, description="Only this image type, such as bias or science.")
+    ] = None
     condition: Annotated[str | None, Query(max_length=128, description='Filter and exposure time: "r_57 4 s".')] = None
     pipeline: Annotated[str | None, Query(max_length=64, description="Only this pipeline; build_bias for masters.")] = (
         None
@@ -79,6 +81,7 @@ class SeriesSummaryView(SeriesSummary):
     """A series with its length and date range."""
 
     is_master: bool
+    group: str = Field(description="The images in which it is measured, in words.")
 
 
 class MetricsView(BaseModel):
@@ -93,7 +96,7 @@ class SeriesView(BaseModel):
 
     camera: str
     metric: str
-    detector: int
+    detector: int | None
     detector_name: str
     unit: str
     series: list[SeriesHistory]
@@ -129,6 +132,7 @@ def trend_routes(reader: EventReader) -> APIRouter:
     router = APIRouter(tags=["trends"])
     camera, engine = reader.camera, reader.results.engine
     store, alarm_store, event_store = TrendStore(engine), AlarmStore(engine), EventStore(engine)
+    sky_store = SkyTrendStore(engine)
 
     @router.get("/api/trends/metrics", summary="All metrics with trends")
     async def metrics() -> MetricsView:
@@ -136,22 +140,37 @@ def trend_routes(reader: EventReader) -> APIRouter:
 
         def read_store() -> list[SeriesSummary]:
             store.update()  # Add the results that were stored since the last query.
-            return store.metrics(camera.name)
+            return store.metrics(camera.name) + sky_store.metrics(camera.name)
 
         views = [
-            SeriesSummaryView(**dict(series), is_master=is_calib_build_pipeline(series.pipeline))
+            SeriesSummaryView(**dict(series), group=series.images, is_master=is_calib_build_pipeline(series.pipeline))
             for series in await reader.query_results(read_store)
         ]
         return MetricsView(camera=camera.name, series=views)
+
+    def read_sky_series(metric: str, selection: TrendSelection) -> SeriesView:
+        days = {"first_day": selection.first_day, "last_day": selection.last_day}
+        histories = sky_store.history(camera.name, metric, condition=selection.condition, **days)
+        place = {"camera": camera.name, "detector": None, "detector_name": camera.name}
+        events = dict.fromkeys(("calibs", "exclusions", "alarms"), ())
+        return SeriesView.model_validate(
+            {"metric": histories[0].key.metric, "unit": histories[0].unit, "series": histories, **place, **events}
+        )
 
     @router.get("/api/trends/series", summary="The history of a metric on one detector")
     async def series(
         metric: Metric,
         selection: TrendSelectionQuery,
-        detector: Annotated[str, Query(min_length=1, max_length=32, description="Number or name: 94, R22_S11.")],
+        detector: Annotated[
+            str, Query(max_length=32, description="Number or name: 94, R22_S11. The sky needs none.")
+        ] = "",
         amp: Annotated[str | None, Query(max_length=32, description="Only this amp.")] = None,
     ) -> SeriesView:
-        """Return the values by amplifier, with calib changes, exclusions and alarms."""
+        """Return the values by amplifier, with calib changes, exclusions and alarms; for the sky, those of whole exposures."""
+        if selection.image_type == SKY_IMAGE_TYPE:
+            return await reader.query_results(lambda: read_sky_series(metric, selection))
+        if not detector:
+            raise BadRequestError("detector", "is needed, unless image_type is science")
         try:
             detector_id = find_detector(detector, camera).id
         except ValueError:
@@ -228,7 +247,7 @@ def trend_routes(reader: EventReader) -> APIRouter:
     async def acknowledge(alarm_id: AlarmId, request: AcknowledgeRequest, user: Author) -> dict[str, Any]:
         """Acknowledge an alarm. This closes it, and records the user and the reason."""
         acknowledged_alarm = await asyncio.to_thread(
-            alarm_store.acknowledge, camera.name, alarm_id, by=user.name, reason=request.reason, now=datetime.now(UTC)
+            alarm_store.acknowledge, camera.name, alarm_id, by=user.name, reason=request.reason, now=utc_now()
         )
         return acknowledged_alarm.document()
 

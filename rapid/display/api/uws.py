@@ -23,12 +23,18 @@ from starlette.responses import JSONResponse, Response
 
 from rapid.base.http.access import Access, Principal
 from rapid.base.text.validation_errors import locate_first_error
-from rapid.board.requests.errors import QueueFullError, to_request_fault
-from rapid.board.requests.models import REQUEST_ID_PATTERN, RequestFault, RequestRecord, RequestSpec, RequestState
-from rapid.board.requests.query import read_data_query
-from rapid.board.requests.reading import read_json, read_spec
-from rapid.board.requests.spellings import find_build
-from rapid.board.requests.store import AsyncRequestQueue
+from rapid.coordination.requests.errors import QueueFullError, to_request_fault
+from rapid.coordination.requests.models import (
+    REQUEST_ID_PATTERN,
+    RequestFault,
+    RequestRecord,
+    RequestSpec,
+    RequestState,
+)
+from rapid.coordination.requests.query import read_data_query
+from rapid.coordination.requests.reading import read_json, read_spec
+from rapid.coordination.requests.spellings import find_build
+from rapid.coordination.requests.store import AsyncRequestQueue
 from rapid.definitions.pipeline.models import LAST_PAYLOAD_KEY, PIPELINE_CONFIG_KEY, Pipeline, PipelineRegistry
 from rapid.definitions.pipeline.store import default_pipeline_registry
 from rapid.display.api.requests import (

@@ -11,8 +11,8 @@ from collections.abc import Iterator
 
 from rapid.base.http.fair_queue import is_anonymous_request, release_slot
 from rapid.base.runtime.backoff import wait_for_event
-from rapid.board.requests.models import RequestChange, RequestRecord
-from rapid.board.requests.store import AsyncRequestQueue
+from rapid.coordination.requests.models import RequestChange, RequestRecord
+from rapid.coordination.requests.store import AsyncRequestQueue
 from rapid.errors import NotFoundError, RapidError, Retry, StoreError
 
 MAX_WAITERS = 1000

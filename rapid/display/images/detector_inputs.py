@@ -12,7 +12,7 @@ import structlog
 
 from rapid.base.http.fair_queue import release_slot
 from rapid.base.runtime.lru_cache import LruCache
-from rapid.board.campaign.plan import Listing
+from rapid.coordination.campaign.plan import Listing
 from rapid.definitions.camera.readout import Readout
 from rapid.definitions.exposure.common_keys import has_rubin_headers
 from rapid.definitions.exposure.detector_files import split_uri

@@ -1,57 +1,120 @@
-"""Send a detector's image as a FITS file with WCS and mask, for DS9, JS9 and Firefly."""
+"""Write calibrated images as FITS, for `rapid export`, `rapid process --write-images` and the display's routes.
 
-import asyncio
-from collections.abc import AsyncIterator
+The file of one CCD has its image in the first HDU. That of an exposure has only a header there, and then an extension
+for each CCD. A mask and a variance follow their image. Everything is yielded in chunks, so no file is held in memory.
+"""
+
+import math
+import re
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass
+from enum import StrEnum
 from typing import Any
 
-from rapid.display.images.image_cache import ImageCache
-from rapid.display.images.models import VIEWER_MASK_PLANES, ImageTask
+import numpy as np
+from numpy.typing import NDArray
+
+from payloads.measured import get_number
 from rapid.display.images.wcs import TangentPlaneWcs
+
+Cards = Mapping[str, Any]
 
 FITS_BLOCK_BYTES = 2880
 CHUNK_PX = 1 << 16
-"""Number of pixels sent at a time, which bounds the memory that a slow client can tie up."""
+"""Number of pixels encoded at a time, which bounds the memory that a slow client can tie up."""
+OWN_FILE_PATTERN = rb"(?s)SIMPLE  =.{,5760}(?:RAWSHA  =|CREATOR = 'Rapid Analysis')"
+"""The start of a file that we have written."""
+
+_PLACEMENT_KEY = re.compile(r"DETSEC|DETSIZE|DATASEC|CCDNAME|(WCSNAME|CTYPE\d|CUNIT\d|CRVAL\d|CRPIX\d|CD\d_\d)F")
+_CCD_KEYS = frozenset({"DETECTOR", "DETNAME", "APPLIED", "CALIBS", "FLATSCAL", "RAWSHA", "BUNIT"})
 
 
-async def stream_fits(
-    image_cache: ImageCache, task: ImageTask, tangent_plane_wcs: TangentPlaneWcs | None
-) -> AsyncIterator[bytes]:
-    """Yield the FITS file in chunks.
+class Plane(StrEnum):
+    """A plane of a CCD. Its name is that of the attribute that holds its pixels."""
 
-    The cached image is memory-mapped anew for each chunk. A mapping that stayed open for a slow client would keep the
-    cache from freeing the image's disk space.
+    IMAGE = "pixels"
+    MASK = "mask"
+    VARIANCE = "variance"
+
+
+@dataclass(frozen=True)
+class FitsCcd:
+    """What a file says about one CCD.
+
+    Attributes
+    ----------
+    cards
+        From `rapid.display.images.fits_cards.describe_frame`. The pixels are multiplied by their ``FLATSCAL``.
+    mask_bits
+        The bit of each plane of the mask.
+    is_alone
+        Whether the file has only this CCD.
     """
-    image = await image_cache.get(task)
-    (height, width), metadata = image.pixels.shape, image.metadata
-    del image
-    size_cards, wcs_cards = (
-        {"NAXIS": 2, "NAXIS1": width, "NAXIS2": height},
-        _make_wcs_cards(tangent_plane_wcs) if tangent_plane_wcs else {},
-    )
-    image_cards = {"SIMPLE": True, "BITPIX": -32, **size_cards, "EXTEND": True, **metadata.cards, **wcs_cards}
-    mask_cards = {
-        "XTENSION": "IMAGE",
-        "BITPIX": 8,
-        **size_cards,
-        "PCOUNT": 0,
-        "GCOUNT": 1,
-        "EXTNAME": "MASK",
-        **wcs_cards,
+
+    cards: Cards
+    wcs: TangentPlaneWcs | None
+    mask_bits: Mapping[str, int]
+    is_alone: bool
+
+    def encode_header(self, plane: Plane, pixels: NDArray[Any]) -> bytes:
+        """Return the header of a plane with such pixels."""
+        name, is_image = str(self.cards["DETNAME"]), plane is Plane.IMAGE
+        bits = pixels.itemsize * (-8 if pixels.dtype.kind == "f" else 8)
+        size = {"BITPIX": bits, "NAXIS": 2, "NAXIS1": pixels.shape[1], "NAXIS2": pixels.shape[0]}
+        if is_image and self.is_alone:
+            cards = {"SIMPLE": True, **size, "EXTEND": True, "CREATOR": "Rapid Analysis"}
+        else:
+            name = name if is_image else plane.name if self.is_alone else f"{name}_{plane.name}"
+            cards = {"XTENSION": "IMAGE", **size, "PCOUNT": 0, "GCOUNT": 1, "EXTNAME": name}
+
+        cards |= {key: value for key, value in self.cards.items() if is_image or _PLACEMENT_KEY.fullmatch(key)}
+        if plane is Plane.MASK:
+            cards |= {f"BIT{bit}": name for name, bit in self.mask_bits.items()}
+        elif plane is Plane.VARIANCE:
+            cards["BUNIT"] = f"{self.cards['BUNIT']}**2"
+        return _encode_header(cards | (_make_wcs_cards(self.wcs) if self.wcs else {}))
+
+    def encode_chunk(self, plane: Plane, pixels: NDArray[Any], start: int) -> bytes:
+        """Return `CHUNK_PX` pixels from an index of the flattened plane. The last chunk is padded to a whole block."""
+        chunk = pixels.flat[start : start + CHUNK_PX]
+        if plane is not Plane.MASK and (scale := self.cards.get("FLATSCAL")):
+            chunk *= np.float32(scale if plane is Plane.IMAGE else scale**2)
+        padding = -pixels.nbytes % FITS_BLOCK_BYTES if start + CHUNK_PX >= pixels.size else 0
+        return chunk.astype(chunk.dtype.newbyteorder(">")).tobytes() + bytes(padding)
+
+    def encode(self, planes: Mapping[Plane, NDArray[Any]]) -> Iterator[bytes]:
+        """Yield the HDUs of some planes."""
+        for plane, pixels in planes.items():
+            yield self.encode_header(plane, pixels)
+            for start in range(0, pixels.size, CHUNK_PX):
+                yield self.encode_chunk(plane, pixels, start)
+
+
+def add_zero_point(cards: Cards, metrics: Mapping[str, Any]) -> Cards:
+    """Add the magnitude of one unit of the file's pixels, from the metrics that were measured on the same image."""
+    zero_point, seconds = get_number(metrics, "zero_point_mag"), get_number(cards, "EXPTIME")
+    if zero_point is None or not seconds or cards["BUNIT"] != "electron" or seconds < 0:
+        return cards
+    magnitude = round(zero_point + 2.5 * math.log10(seconds * cards.get("FLATSCAL", 1.0)), 4)
+    return {**cards, "MAGZERO": magnitude, "MAGSYS": metrics.get("zero_point_system") or ""}
+
+
+def encode_exposure_header(first_ccd: Cards) -> bytes:
+    """Return the first HDU of an exposure's file, with the cards that are not about one CCD."""
+    shared = {
+        key: value
+        for key, value in first_ccd.items()
+        if key == "DETSIZE" or not (key in _CCD_KEYS or _PLACEMENT_KEY.fullmatch(key))
     }
-    mask_cards |= {f"BIT{bit}": name for bit, name in enumerate(VIEWER_MASK_PLANES)}
+    return _encode_header(
+        {"SIMPLE": True, "BITPIX": 8, "NAXIS": 0, "EXTEND": True, "CREATOR": "Rapid Analysis"} | shared
+    )
 
-    async def read_chunk(start: int, *, is_mask: bool) -> bytes:
-        cached, pixel_range = await image_cache.get(task), slice(start, start + CHUNK_PX)
-        return (
-            cached.mask.ravel()[pixel_range] if is_mask else cached.pixels.ravel()[pixel_range].astype(">f4")
-        ).tobytes()
 
-    for cards, pixel_bytes in ((image_cards, 4), (mask_cards, 1)):
-        yield await asyncio.to_thread(_encode_header, cards)
-        for start in range(0, width * height, CHUNK_PX):
-            yield await read_chunk(start, is_mask=cards is mask_cards)
-            await asyncio.sleep(0)  # Yield to the event loop even if the client is fast.
-        yield bytes(-width * height * pixel_bytes % FITS_BLOCK_BYTES)
+def encode_missing_ccd(name: str, reason: str) -> bytes:
+    """Return an extension without pixels, for a CCD whose image cannot be made."""
+    cards = {"XTENSION": "IMAGE", "BITPIX": 8, "NAXIS": 0, "PCOUNT": 0, "GCOUNT": 1, "EXTNAME": name, "MISSING": reason}
+    return _encode_header(cards)
 
 
 def _make_wcs_cards(wcs: TangentPlaneWcs) -> dict[str, Any]:
@@ -67,11 +130,14 @@ def _make_wcs_cards(wcs: TangentPlaneWcs) -> dict[str, Any]:
     return cards
 
 
-def _encode_header(cards: dict[str, Any]) -> bytes:
+def _encode_header(cards: Cards) -> bytes:
     from astropy.io import fits  # Imported here to keep the display's startup fast.
 
     header = fits.Header()
     for key, value in cards.items():
-        is_text = isinstance(value, str)
-        header[key] = value.encode("unicode_escape").decode() if is_text else value
+        is_text = isinstance(value, str) and not (value.isascii() and value.isprintable())
+        is_standard = re.fullmatch(r"[A-Z0-9_-]{1,8}", key)
+        header[key if is_standard else f"HIERARCH {key}"] = (
+            value.encode("unicode_escape").decode() if is_text else value
+        )
     return str(header.tostring()).encode()

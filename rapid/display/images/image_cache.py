@@ -19,7 +19,7 @@ from pydantic import ValidationError
 
 from rapid.base.http.fair_queue import release_slot
 from rapid.base.runtime.line_process import ChildProcessFailedError, LineProcess
-from rapid.display.images.models import MASK_FILE, PIXELS_FILE, ImageResponse, ImageTask, MissingRawError
+from rapid.display.images.models import MASK_FILE, PIXELS_FILE, VARIANCE_FILE, ImageResponse, ImageTask, MissingRawError
 from rapid.errors import RapidError, StoreError
 
 log = structlog.get_logger()
@@ -51,6 +51,14 @@ class CachedImage:
     pixels: NDArray[np.float32]
     mask: NDArray[np.uint8]
     metadata: ImageResponse
+    variance: NDArray[np.float32] | None = None
+
+    @classmethod
+    def open(cls, folder: Path, metadata: ImageResponse) -> "CachedImage":
+        """Map the files that the image process has written to a folder."""
+        pixels, mask = (np.load(folder / name, mmap_mode="r") for name in (PIXELS_FILE, MASK_FILE))
+        variance = np.load(folder / VARIANCE_FILE, mmap_mode="r") if metadata.has_variance else None
+        return cls(pixels, mask, metadata, variance)
 
 
 @dataclass(frozen=True)
@@ -60,8 +68,7 @@ class _CacheEntry:
     metadata: ImageResponse
 
     def open(self) -> CachedImage:
-        pixels, mask = (np.load(self.folder / name, mmap_mode="r") for name in (PIXELS_FILE, MASK_FILE))
-        return CachedImage(pixels, mask, self.metadata)
+        return CachedImage.open(self.folder, self.metadata)
 
 
 class ImageCache:

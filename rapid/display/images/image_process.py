@@ -10,7 +10,6 @@ from rapid.base.runtime.process_start import begin_startup
 if __name__ == "__main__":
     begin_startup()
 
-import hashlib
 import sys
 import time
 from functools import partial
@@ -26,7 +25,6 @@ from payloads.focal_plane.mosaic import BINNING
 from payloads.focal_plane.stretch import choose_stretch
 from payloads.gaussian import MAD_TO_SIGMA
 from payloads.isr.assemble import bin_image
-from payloads.keep.payload import make_header_cards
 from payloads.kernel import watch_compilations
 from payloads.mask import MASK_PLANES
 from payloads.plugin import Frame, Payload
@@ -35,10 +33,12 @@ from rapid.definitions.camera.store import load_camera
 from rapid.definitions.pipeline.models import Pipeline, Step
 from rapid.definitions.pipeline.store import load_pipeline
 from rapid.display.images.calibrated import calibrate
+from rapid.display.images.fits_cards import describe_frame
 from rapid.display.images.models import (
     AMP_METRIC_NAMES,
     MASK_FILE,
     PIXELS_FILE,
+    VARIANCE_FILE,
     VIEWER_MASK_PLANES,
     ImageResponse,
     ImageTask,
@@ -47,9 +47,10 @@ from rapid.display.images.models import (
 )
 from rapid.display.images.raw_counts import read_raw_image, read_segment_areas
 from rapid.errors import PayloadError, RapidError
-from rapid.outside.arrival.source import read_raw
+from rapid.outside.arrival.source import open_raw
+from rapid.stores.calibs.flat_levels import find_flat_scale
 from rapid.stores.calibs.store import CalibCache, CalibStore, FrameCalibs
-from rapid.stores.results.store import open_results
+from rapid.stores.results.store import ResultsStore, open_results
 from rapid.worker.run import PipelineRunner, RawInput, make_frame
 
 NICENESS = 5
@@ -71,12 +72,20 @@ class ImageMaker:
     """Makes images. Calibs and payloads (the steps of a pipeline) stay in memory from one image to the next."""
 
     def __init__(self) -> None:
-        self._calib_caches: dict[tuple[str, str], CalibCache] = {}
+        self._stores: dict[tuple[str, str], tuple[CalibCache, ResultsStore]] = {}
         self._pipeline: Pipeline | None = None
         self._runner = PipelineRunner()
 
-    def make_image(self, task: ImageTask) -> ImageResponse:
-        """Make one image and write it to its target.
+    def read_frame(self, task: ImageTask) -> tuple[Frame, RawInput]:
+        """Read the raw of a task, and raise a `RapidError` if it is gone or cannot be read."""
+        camera = load_camera(task.camera)
+        if task.raw_uri is None:
+            raise MissingRawError
+        raw = RawInput(uri=task.raw_uri, data=open_raw(task.raw_uri))
+        return make_frame(raw, camera=camera)[0], raw
+
+    def make_image(self, task: ImageTask, opened: tuple[Frame, RawInput] | None = None) -> ImageResponse:
+        """Make one image and write it to its target. The result of `read_frame` may be passed as ``opened``.
 
         Raises
         ------
@@ -84,16 +93,13 @@ class ImageMaker:
             Raised if the raw is gone or cannot be read, or the pipeline makes no image.
         """
         start = time.perf_counter()
-        camera = load_camera(task.camera)
-        if task.raw_uri is None:
-            raise MissingRawError
-        raw = RawInput(uri=task.raw_uri, data=read_raw(task.raw_uri))
-        frame, exposure_info = make_frame(raw, camera=camera)
+        frame, raw = opened or self.read_frame(task)
+        exposure_info = frame.info
         if not task.has_pixels:
             segments = read_segment_areas(frame)
             _write_image_files(task.target, np.empty((0, 0), np.float32), None)
             return ImageResponse(segments=segments)
-        calib_cache = self._get_calib_cache(task)
+        calib_cache, results = self._open_stores(task)
         calib_cache.refresh()
         frame.needs_all_rows = True
         frame.calibs = FrameCalibs(calib_cache, exposure_info)
@@ -102,20 +108,17 @@ class ImageMaker:
         else:
             pixels, segments = self._process_to_stage(frame, task), []
         _write_image_files(task.target, pixels, frame.mask)
-        is_raw_replaced = task.raw_sha256 is not None and hashlib.sha256(raw.data).hexdigest() != task.raw_sha256
+        if task.has_variance:
+            variance = np.full_like(pixels, np.nan) if frame.variance is None else frame.variance
+            np.save(task.target / VARIANCE_FILE, variance)
+        is_raw_replaced = task.raw_sha256 is not None and raw.sha256 != task.raw_sha256
         sample = pixels[:: max(pixels.shape[0] // 256, 1), :: max(pixels.shape[1] // 256, 1)]
         finite_sample = sample[np.isfinite(sample)]
         median = float(np.median(finite_sample)) if finite_sample.size else 0.0
-        cards = {
-            key: value[0] if isinstance(value, tuple) else value for key, value in make_header_cards(frame).items()
-        }
-        extra_cards = {
-            "TIMESYS": "TAI",
-            "DATE-OBS": cards.get("DATE-BEG"),
-            "OBJECT": exposure_info.object_name,
-            "AIRMASS": exposure_info.airmass,
-        }
-        cards |= {key: value for key, value in extra_cards.items() if value is not None}
+        flat_scale = find_flat_scale(frame, results) if task.correction is ProcessingStage.POST_ISR else None
+        cards = describe_frame(
+            frame, flat_scale=flat_scale, is_trimmed=task.correction is not ProcessingStage.UNTRIMMED
+        )
         unit = task.flux_unit or frame.unit.replace("electron", "e⁻")
         return ImageResponse(
             unit=unit,
@@ -125,6 +128,7 @@ class ImageMaker:
             cards=cards | {"BUNIT": unit.replace("e⁻", "electron"), "PICTURE": task.correction.value},
             amps={amp: {name: levels.get(name) for name in AMP_METRIC_NAMES} for amp, levels in frame.amps.items()},
             segments=segments,
+            has_variance=task.has_variance,
             stretch=choose_stretch([sample], is_sky_image=not exposure_info.image_type.is_calibration),
             median=median,
             noise=MAD_TO_SIGMA * float(np.median(np.abs(finite_sample - median))) if finite_sample.size else 0.0,
@@ -154,14 +158,13 @@ class ImageMaker:
             pixels = calibrate(pixels, -binned_image)
         return calibrate(pixels, binned_image, factor=task.flux_factor) if task.correction.is_calibrated else pixels
 
-    def _get_calib_cache(self, task: ImageTask) -> CalibCache:
+    def _open_stores(self, task: ImageTask) -> tuple[CalibCache, ResultsStore]:
         key = (task.results_url, str(task.calibs_path))
-        if key not in self._calib_caches:
+        if key not in self._stores:
             results = open_results(task.results_url)
-            self._calib_caches[key] = CalibCache(
-                CalibStore(task.calibs_path, results), results, max_loaded=MAX_LOADED_CALIBS
-            )
-        return self._calib_caches[key]
+            cache = CalibCache(CalibStore(task.calibs_path, results), results, max_loaded=MAX_LOADED_CALIBS)
+            self._stores[key] = cache, results
+        return self._stores[key]
 
     def _get_payloads(self, pipeline: Pipeline) -> list[Payload]:
         """Return a pipeline's payloads. Only those of one pipeline are kept, because they hold full-size arrays."""

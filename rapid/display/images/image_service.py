@@ -5,7 +5,6 @@ therefore serve them, even after a restart.
 """
 
 import asyncio
-import json
 from collections import OrderedDict
 from collections.abc import Mapping
 from pathlib import Path
@@ -15,7 +14,6 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
-from payloads.astrometry.mirrored_tables import correct_positions
 from payloads.difference.detector_wcs import DetectorWcs
 from payloads.focal_plane.binned_images import FluxScale, read_binned, subtract_sky
 from payloads.focal_plane.mosaic import BINNING
@@ -27,7 +25,7 @@ from rapid.display.images.image_cache import CachedImage, ImageCache
 from rapid.display.images.models import ImageTask, ProcessingStage, SegmentArea
 from rapid.display.images.pyramids import Pyramids
 from rapid.display.images.value_tiles import cut_tile
-from rapid.display.images.wcs import fit_to_stars, make_header_wcs
+from rapid.display.images.wcs import WcsSources, read_stars
 from rapid.display.live.archive import NightArchive
 from rapid.display.models import ExposureView
 from rapid.errors import NotFoundError
@@ -170,38 +168,19 @@ class ImageService:
 
     def stars(self, detector_input: DetectorInput) -> Mapping[str, Any]:
         """Return the columns of a detector's star table; empty if it is missing or damaged. This call blocks."""
-        try:
-            table = json.loads(self.products.get(detector_input.products["stars"]))
-            return correct_positions(table, self.camera, self.camera.by_id[detector_input.detector])
-        except (KeyError, NotFoundError, ValueError):
-            return {}
+        return read_stars(self.products, detector_input.products, self.camera, detector_input.detector)
 
     def find_initial_wcs(self, view: ExposureView, detector_input: DetectorInput) -> tuple[DetectorWcs | None, bool]:
-        """Return a detector's WCS, and whether its rotation angle is known. This call blocks.
-
-        The WCS comes from plate solving if that was done, otherwise from the header's WCS or the telescope's pointing.
-        """
-        wcs, metrics = self.input_finder.wcs(detector_input), detector_input.metrics
-        if "solved_ra_deg" in metrics:
-            centre = {"ra_deg": metrics["solved_ra_deg"], "dec_deg": metrics["solved_dec_deg"]}
-            solved_wcs = make_header_wcs(
-                self.camera,
-                self.get_detector_definition(detector_input),
-                centre | {"rotator_angle_deg": metrics["solved_angle_deg"]},
-                None,
-            )
-            return solved_wcs and fit_to_stars(solved_wcs, self.stars(detector_input)), True
-        detector_wcs = make_header_wcs(self.camera, self.get_detector_definition(detector_input), view.info, wcs)
-        return detector_wcs, wcs is not None or view.info.get("rotator_angle_deg") is not None
+        """Return `WcsSources.find_initial` of a detector. This call blocks."""
+        return self._list_wcs_sources(view, detector_input).find_initial()
 
     def find_best_wcs(self, view: ExposureView, detector_input: DetectorInput) -> tuple[DetectorWcs | None, bool]:
-        """Return a detector's WCS, fitted to its stars if possible, and whether its angle is known. This call blocks."""
-        detector_wcs, is_angle_known = self.find_initial_wcs(view, detector_input)
-        if detector_wcs is not None and (
-            detector_input.has_catalogue_match or self.input_finder.wcs(detector_input) is None
-        ):
-            detector_wcs = fit_to_stars(detector_wcs, self.stars(detector_input))
-        return detector_wcs, detector_wcs is not None and (is_angle_known or detector_input.has_catalogue_match)
+        """Return `WcsSources.find_best` of a detector. This call blocks."""
+        return self._list_wcs_sources(view, detector_input).find_best()
+
+    def _list_wcs_sources(self, view: ExposureView, source: DetectorInput) -> WcsSources:
+        detector, raw_wcs = self.get_detector_definition(source), self.input_finder.wcs(source)
+        return WcsSources(self.camera, detector, view.info, raw_wcs, source.metrics, lambda: self.stars(source))
 
     def _list_ccd_types(self, detector: int) -> list[Detector]:
         """Return the definitions of all types of CCD that a detector's slot may hold, the default first."""

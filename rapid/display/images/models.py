@@ -7,14 +7,16 @@ from typing import Any
 
 from pydantic import Field
 
+from payloads.difference.detector_wcs import DetectorWcs
 from payloads.focal_plane.stretch import Curve, Stretch
 from rapid.definitions.camera.models import AimPoint, Box, Detector
-from rapid.display.images.wcs import TangentPlaneWcs
+from rapid.display.images.fits_file import FitsCcd, add_zero_point
+from rapid.display.images.wcs import TangentPlaneWcs, fit_tangent_plane_wcs
 from rapid.documents import FrozenModel, NoExtraFieldsModel
 from rapid.errors import NotFoundError, RapidError
-from rapid.stores.results.models import Scalar
+from rapid.stores.results.models import DetectorResult, Scalar
 
-PIXELS_FILE, MASK_FILE = "pixels.npy", "mask.npy"
+PIXELS_FILE, MASK_FILE, VARIANCE_FILE = "pixels.npy", "mask.npy", "variance.npy"
 VIEWER_MASK_PLANES = ("BAD", "SAT", "INTRP", "CR", "EDGE", "SUSPECT", "NO_DATA", "CROSSTALK")
 """The eight mask planes that the viewer shows, from the lowest bit up, so that a pixel needs one byte."""
 
@@ -64,18 +66,23 @@ class ImageTask(FrozenModel):
 
     results_url: str
     calibs_path: Path
-    templates: Path | None = Field(description="Folder of the template images for image subtraction.")
+    templates: Path | None = Field(default=None, description="Folder of the template images for image subtraction.")
     raw_uri: str | None = Field(description="None if the raw is missing or has been replaced by another file.")
-    raw_sha256: str | None = Field(description="Checksum of the raw that was processed; None if it was not processed.")
-    version: str = Field(description="Changes when the detector is processed again or its raw is replaced.")
+    raw_sha256: str | None = Field(default=None, description="Checksum of the raw that was processed, if it was.")
+    version: str = Field(default="", description="Changes when the detector is processed again or its raw is replaced.")
     camera: str
     pipeline: str
     correction: ProcessingStage = Field(description="The processing stage up to which the raw is processed.")
-    flux_factor: float
-    flux_unit: str
-    n_pixels: int
+    flux_factor: float = 1.0
+    flux_unit: str = ""
+    n_pixels: int = 0
     has_pixels: bool = Field(default=True, description="False to read only the layout of the raw's segments.")
     target: Path = Field(default=Path(), description="New folder for its files; the cache chooses it.")
+    has_variance: bool = False
+
+    def with_variance(self) -> "ImageTask":
+        """Return the task that also keeps the variance, which needs nearly twice the space."""
+        return self.model_copy(update={"has_variance": True, "n_pixels": 2 * self.n_pixels})
 
 
 class SegmentArea(FrozenModel):
@@ -102,8 +109,16 @@ class ImageResponse(NoExtraFieldsModel):
     stretch: Stretch = Stretch(curve=Curve.LINEAR, low=0.0, high=1.0)
     median: float = 0.0
     noise: float = 0.0
+    has_variance: bool = False
     took_s: float = 0.0
     error: dict[str, Any] | None = None
+
+    def to_fits(self, wcs: DetectorWcs | None, result: DetectorResult | None, *, is_alone: bool) -> FitsCcd:
+        """Return the description of the image in a FITS file, with the zero point of the CCD's stored result."""
+        is_as_measured = result is not None and result.provenance.calibs == self.calibs
+        cards = add_zero_point(self.cards, result.metrics) if result and is_as_measured else self.cards
+        bits = {name: bit for bit, name in enumerate(VIEWER_MASK_PLANES)}
+        return FitsCcd(cards, fit_tangent_plane_wcs(wcs) if wcs else None, bits, is_alone)
 
 
 class AmpArea(FrozenModel):

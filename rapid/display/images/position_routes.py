@@ -4,18 +4,18 @@ It does not move the telescope.
 """
 
 import asyncio
-from datetime import UTC, datetime
 
 from fastapi import APIRouter
 from pydantic import BaseModel, ConfigDict, Field
 
-from payloads.astrometry.matching import project
+from payloads.astrometry.projections import project
 from rapid.base.http.access import Author
+from rapid.base.runtime.clock import utc_now
 from rapid.display.api.routes import DetectorId, ExposureId
 from rapid.display.images.image_service import ImageService
 from rapid.display.images.wcs import compute_aim_position_deg
 from rapid.errors import BadRequestError
-from rapid.job_queue.marked_positions import POSITION_KEY, MarkedPosition
+from rapid.job_queue.marked_positions import MarkedPosition
 from rapid.job_queue.models import EventKind
 
 
@@ -67,10 +67,10 @@ def position_routes(image_service: ImageService) -> APIRouter:
             offset_north_arcsec=offset_north_arcsec,
             aim=camera.aim_point.name if camera.aim_point else "boresight",
             by=user.name,
-            marked_at=datetime.now(UTC),
+            marked_at=utc_now(),
         )
-        event_data = {"what": "place marked", POSITION_KEY: position.model_dump(mode="json")}
-        await reader.query_redis(reader.job_queue.publish(EventKind.LOG_CHANGED, data=event_data))
+        event_data = position.model_dump(mode="json")
+        await reader.query_redis(reader.job_queue.publish(EventKind.POSITION_MARKED, data=event_data))
         return position
 
     return router

@@ -5,12 +5,12 @@ import math
 from dataclasses import replace
 from typing import Annotated
 
-from fastapi import APIRouter, Query, Request
-from starlette.responses import Response, StreamingResponse
+from fastapi import APIRouter, Query
+from starlette.responses import Response
 
 from rapid.display.api.routes import DetectorId, ExposureId
 from rapid.display.images.detector_inputs import DetectorInput
-from rapid.display.images.fits_file import stream_fits
+from rapid.display.images.fits_routes import ProcessingStageQuery, fits_routes
 from rapid.display.images.image_service import ImageService
 from rapid.display.images.models import (
     VIEWER_MASK_PLANES,
@@ -31,8 +31,6 @@ from rapid.stores.results.models import DetectorState
 BINNING_FACTORS = tuple(2**power for power in range(9))
 TILE_CACHE_CONTROL = "private, max-age=600"
 """Tiles expire, because an image that is made again later may use newer calibs."""
-
-ProcessingStageQuery = Annotated[ProcessingStage, Query(description="Processing stage of the image.")]
 
 
 def viewer_routes(image_service: ImageService, prefetcher: ImagePrefetcher) -> APIRouter:
@@ -147,35 +145,7 @@ def viewer_routes(image_service: ImageService, prefetcher: ImagePrefetcher) -> A
         headers = {"Content-Encoding": "gzip", "Cache-Control": TILE_CACHE_CONTROL if version else "no-cache"}
         return Response(data, media_type="application/octet-stream", headers=headers)
 
-    @router.get(
-        "/detectors/{detector}/image.fits",
-        summary="A detector as a FITS file",
-        response_class=Response,
-        responses={200: {"content": {"application/fits": {}}}},
-    )
-    async def fits(
-        request: Request,
-        exposure_id: ExposureId,
-        detector: DetectorId,
-        correction: ProcessingStageQuery = ProcessingStage.POST_ISR,
-        pipeline: PipelineName = None,
-    ) -> Response:
-        """Return the image at full resolution with its WCS, and the mask as an extension."""
-        detector_input = await image_service.input_finder.get(exposure_id, detector, pipeline)
-        task = await image_service.make_image_task(detector_input, correction)
-        await image_service.image_cache.get(task)  # Raise any error before the response starts.
-        name = f"{camera.name}_{exposure_id}_{detector:03d}_{correction}.fits"
-        headers = {"Content-Disposition": f'attachment; filename="{name}"', "Content-Encoding": "identity"}
-        if (origin := request.headers.get("origin", "")) in settings.embedding_origins:
-            headers["Access-Control-Allow-Origin"] = origin
-        view = await image_service.archive.exposure(exposure_id)
-        detector_wcs, is_angle_known = await asyncio.to_thread(image_service.find_best_wcs, view, detector_input)
-        has_wcs = is_angle_known and correction is not ProcessingStage.UNTRIMMED
-        chunks = stream_fits(
-            image_service.image_cache, task, fit_tangent_plane_wcs(detector_wcs) if detector_wcs and has_wcs else None
-        )
-        return StreamingResponse(chunks, media_type="application/fits", headers=headers)
-
+    router.include_router(fits_routes(image_service))
     return router
 
 

@@ -1,14 +1,16 @@
 """Approximate a detector's WCS by a few coefficients, from which the viewer computes sky coordinates in the browser."""
 
-from collections.abc import Mapping
-from dataclasses import replace
-from typing import Any
+import json
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass, replace
+from typing import TYPE_CHECKING, Any
 
 import numpy as np
 from pydantic import Field
 
 from payloads.astrometry.distortion import fit_distortion
-from payloads.astrometry.matching import Pointing, project, unproject
+from payloads.astrometry.mirrored_tables import correct_positions
+from payloads.astrometry.projections import Pointing, project, unproject
 from payloads.difference.detector_wcs import (
     DetectorWcs,
     fit_detector_wcs,
@@ -19,7 +21,11 @@ from rapid.definitions.camera.geometry import focal_plane_to_detector
 from rapid.definitions.camera.models import Camera, Detector
 from rapid.definitions.exposure.models import RawWcs
 from rapid.documents import FrozenModel
-from rapid.errors import PayloadError
+from rapid.errors import NotFoundError, PayloadError
+from rapid.stores.products.store import ProductsStore
+
+if TYPE_CHECKING:
+    from payloads.plugin import Frame
 
 N_GRID_POINTS = 9
 """Number of grid points per axis to which the approximation is fitted."""
@@ -65,6 +71,54 @@ def fit_to_stars(header_wcs: DetectorWcs, stars: Mapping[str, Any]) -> DetectorW
         return fit_detector_wcs(header_wcs.camera, header_wcs.detector, **centre, stars=stars)
     except (PayloadError, ValueError):
         return header_wcs
+
+
+def read_stars(store: ProductsStore, products: Mapping[str, str], camera: Camera, detector: int) -> Mapping[str, Any]:
+    """Return the columns of a detector's star table; empty if it is missing or damaged."""
+    try:
+        return correct_positions(json.loads(store.get(products["stars"])), camera, camera.by_id[detector])
+    except (KeyError, NotFoundError, ValueError):
+        return {}
+
+
+@dataclass(frozen=True)
+class WcsSources:
+    """Everything from which a detector's WCS can come."""
+
+    camera: Camera
+    detector: Detector
+    header_values: Mapping[str, Any]
+    raw_wcs: RawWcs | None
+    metrics: Mapping[str, Any]
+    read_stars: Callable[[], Mapping[str, Any]]
+
+    @classmethod
+    def of(cls, frame: "Frame", metrics: Mapping[str, Any], stars: Mapping[str, Any]) -> "WcsSources":
+        """Return the sources for a frame, with what was measured on it."""
+        return cls(frame.camera, frame.detector, dict(frame.info), frame.info.wcs, metrics, lambda: stars)
+
+    def find_initial(self) -> tuple[DetectorWcs | None, bool]:
+        """Return the WCS from plate solving, the header or the pointing, and whether its rotation angle is known."""
+        if "solved_ra_deg" in self.metrics:
+            names = {"ra_deg": "solved_ra_deg", "dec_deg": "solved_dec_deg", "rotator_angle_deg": "solved_angle_deg"}
+            solution = {key: self.metrics[name] for key, name in names.items()}
+            solved_wcs = make_header_wcs(self.camera, self.detector, solution, None)
+            return solved_wcs and fit_to_stars(solved_wcs, self.read_stars()), True
+        wcs = make_header_wcs(self.camera, self.detector, self.header_values, self.raw_wcs)
+        return wcs, self.raw_wcs is not None or self.header_values.get("rotator_angle_deg") is not None
+
+    def find_best(self) -> tuple[DetectorWcs | None, bool]:
+        """Return the WCS, fitted to the stars if possible, and whether its angle is known."""
+        wcs, is_angle_known = self.find_initial()
+        has_match = bool(self.metrics.get("n_astrometry_stars"))
+        if wcs is not None and (has_match or self.raw_wcs is None):
+            wcs = fit_to_stars(wcs, self.read_stars())
+        return wcs, wcs is not None and (is_angle_known or has_match)
+
+    def find_known(self) -> DetectorWcs | None:
+        """Return the best WCS, unless its angle is a guess."""
+        wcs, is_angle_known = self.find_best()
+        return wcs if is_angle_known else None
 
 
 def compute_aim_position_deg(detector_wcs: DetectorWcs) -> tuple[float, float]:

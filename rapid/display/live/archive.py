@@ -4,11 +4,12 @@ import asyncio
 import gzip
 import json
 from collections.abc import Iterable
-from datetime import UTC, datetime
 from typing import Any
 
 from payloads.verdict.verdict import Judgement
+from rapid.base.runtime.clock import utc_now
 from rapid.base.runtime.lru_cache import LruCache
+from rapid.coordination.verdicts.decide import Situation
 from rapid.definitions.exposure.ids import exposure_id_to_day_obs
 from rapid.definitions.metrics import is_text_metric
 from rapid.display.expired_products import prune_exposure
@@ -32,6 +33,7 @@ from rapid.display.models import (
 from rapid.errors import NotFoundError, StoreError
 from rapid.judging.hindsight import NO_HINDSIGHT, Hindsight
 from rapid.stores.nightlog.night import select_main_pipeline_summaries
+from rapid.stores.nightlog.opinions import read_opinions
 from rapid.stores.products.naming import night_key
 from rapid.stores.results.models import DetectorResult, DetectorState, ExposureSummary, QuarantineRecord
 from rapid.stores.results.named_exposures import find_night_of_date
@@ -49,9 +51,7 @@ class NightArchive:
     def __init__(self, reader: EventReader) -> None:
         self.reader = reader
         self._settings, self._results, self._products = reader.settings, reader.results, reader.products
-        self._past_night_rows: LruCache[int, tuple[tuple[int, int, int], Hindsight, list[ExposureRow]]] = LruCache(
-            MAX_CACHED_NIGHTS
-        )
+        self._past_night_rows: LruCache[int, tuple[object, Hindsight, list[ExposureRow]]] = LruCache(MAX_CACHED_NIGHTS)
         self._live_responses, self._past_responses = SingleFlightCache(), SingleFlightCache()
         self.camera = reader.camera
         self.camera_view = camera_view(reader.camera, reader.settings)
@@ -64,7 +64,7 @@ class NightArchive:
         held_id = last.current_id if last is not None and last.current_id != newest else None
         return NowView(
             as_of=self.reader.last_event_id,
-            server_time=datetime.now(UTC),
+            server_time=utc_now(),
             camera=self.camera.name,
             day_obs=night.day_obs,
             cadence_s=self.reader.cadence_s,
@@ -78,6 +78,7 @@ class NightArchive:
 
     async def now_without_expired(self) -> NowView:
         """Return `now` without expired products, which the newest exposure has after a long pause."""
+        await self.reader.read_people()
         view = self.now()
         if view.exposure is None:
             return view
@@ -100,7 +101,8 @@ class NightArchive:
     async def night(self, day_obs: int) -> NightView:
         """Return a night, newest exposure first; an unknown one is empty."""
         all_days = sorted(count.day_obs for count in await self.nights())
-        hindsight, live_night = await read_hindsight(self.reader, day_obs), self.reader.night
+        hindsight, situation = await read_hindsight(self.reader, day_obs), await self._read_situation(day_obs)
+        live_night = self.reader.night
         is_live = day_obs == live_night.day_obs
         return NightView(
             as_of=self.reader.last_event_id,
@@ -110,12 +112,23 @@ class NightArchive:
             previous=max((other_day for other_day in all_days if other_day < day_obs), default=None),
             next=min((other_day for other_day in all_days if other_day > day_obs), default=None),
             twilight=list(find_sun_crossings(day_obs, self.camera.latitude_deg, self.camera.longitude_deg)),
-            exposures=await _make_live_rows(live_night) if is_live else await self._read_past_rows(day_obs, hindsight),
+            exposures=await _make_live_rows(live_night)
+            if is_live
+            else await self._read_past_rows(day_obs, hindsight, situation),
+        )
+
+    async def _read_situation(self, day_obs: int) -> Situation:
+        """Return the situation of a night. All exposures of a past night are earlier ones."""
+        if day_obs == self.reader.night.day_obs:
+            await self.reader.read_people()
+            return self.reader.night.situation
+        return Situation(
+            await self.reader.query_results(lambda: read_opinions(self._results, self.camera.name, day_obs))
         )
 
     async def find_meant_night(self, day: int) -> int | None:
         """Return the night before a day without exposures, if its files have that day's date; otherwise None."""
-        if day in {self.reader.night.day_obs, self.camera.day_obs_at(datetime.now(UTC))}:
+        if day in {self.reader.night.day_obs, self.camera.day_obs_at(utc_now())}:
             return None
 
         def find() -> int | None:
@@ -148,9 +161,16 @@ class NightArchive:
         live_night = self.reader.night
         if day_obs != live_night.day_obs:
             return await self._past_responses.get(day_obs, lambda: self._compress_night(day_obs))
-        hindsight = await read_hindsight(self.reader, day_obs)
+        hindsight, situation = await read_hindsight(self.reader, day_obs), await self._read_situation(day_obs)
         is_renewing = day_obs in self.reader.hindsight.renewing
-        version = (id(live_night), id(hindsight), is_renewing, self.reader.last_event_id, live_night.available_roles)
+        version = (
+            id(live_night),
+            id(hindsight),
+            is_renewing,
+            self.reader.last_event_id,
+            live_night.available_roles,
+            situation,
+        )
         return await self._live_responses.get(day_obs, lambda: self._compress_night(day_obs), version=version)
 
     async def _compress_night(self, day_obs: int) -> bytes:
@@ -186,6 +206,7 @@ class NightArchive:
         # An exposure that is still being processed has no hindsight, and must not wait for the store.
         is_in_progress = exposure_id == live_night.newest and not live_night.exposures[exposure_id].main_batch.summary
         hindsight = live_night.hindsight if is_in_progress else await read_hindsight(self.reader, day_obs)
+        situation = live_night.situation if is_in_progress else await self._read_situation(day_obs)
         if exposure_id in live_night.exposures:
             view = live_night.view(exposure_id)
             if view.detectors and all(
@@ -196,7 +217,7 @@ class NightArchive:
                 return view
         summaries, results = await self.versions(exposure_id), await self.results(exposure_id)
         night_from_store = LiveNight(self.reader.detector_names, day_obs=day_obs, camera=self.reader.camera)
-        night_from_store.hindsight = hindsight
+        night_from_store.hindsight, night_from_store.situation = hindsight, situation
         for summary in summaries:
             night_from_store.put_summary(summary)
         night_from_store.put_results(results)
@@ -217,11 +238,20 @@ class NightArchive:
         return VerdictView(
             exposure_id=exposure_id,
             headline=view.row.headline,
+            current=view.row.current,
             verdict=verdict,
             is_renewing=view.row.day_obs in self.reader.hindsight.renewing,
             verdict_at_the_time=summary.verdict if summary else None,
             explanations=explain(verdict, self._settings.troubleshooting) if verdict else [],
         )
+
+    async def read_main_summary(self, exposure_id: int) -> ExposureSummary:
+        """Return the summary from which an exposure's current verdict is made; raises `NotFoundError`."""
+        view = await self.exposure(exposure_id)
+        for summary in view.summaries:
+            if summary.pipeline == view.row.pipeline:
+                return self.reader.hindsight.get_cached(view.row.day_obs).revise_one(summary)
+        raise NotFoundError("summary of exposure", exposure_id)
 
     async def judgement(self, exposure_id: int) -> Judgement | None:
         """Return the grade of an exposure, or None if it has no verdict yet. Raises `NotFoundError`."""
@@ -261,13 +291,13 @@ class NightArchive:
         """Return files that are not raws of this camera (other cameras', calibrated or coadded images), newest first."""
         return await self.reader.query_results(lambda: self._results.quarantined(self.camera.name, are_errors=False))
 
-    async def _read_past_rows(self, day_obs: int, hindsight: Hindsight) -> list[ExposureRow]:
+    async def _read_past_rows(self, day_obs: int, hindsight: Hindsight, situation: Situation) -> list[ExposureRow]:
         camera, run = self.camera.name, self._settings.run
         night_version = await self.reader.query_results(
             lambda: self._results.night_stamp(camera, day_obs=day_obs, run=run)
         )
         cached = self._past_night_rows.get(day_obs)
-        if cached is not None and cached[0] == night_version and cached[1] is hindsight:
+        if cached is not None and cached[0] == (night_version, situation) and cached[1] is hindsight:
             return cached[2]
         summaries = await self.reader.read_summaries(day_obs)
         quarantined_raws = await self.reader.query_results(
@@ -279,11 +309,11 @@ class NightArchive:
             for summary in summaries:
                 night.put_summary(summary)
             night.put_quarantined(quarantined_raws)
-            night.hindsight = hindsight
+            night.hindsight, night.situation = hindsight, situation
             return night.rows()
 
         rows = await asyncio.to_thread(make_rows)  # This is too slow for the event loop.
-        self._past_night_rows[day_obs] = (night_version, hindsight, rows)
+        self._past_night_rows[day_obs] = ((night_version, situation), hindsight, rows)
         return rows
 
 

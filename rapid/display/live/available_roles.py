@@ -6,14 +6,15 @@ These are the head (which enqueues jobs), the workers, and the gather (which com
 import asyncio
 import time
 from collections.abc import Sequence
-from datetime import UTC, datetime
 
 import structlog
 
-from rapid.board.health.findings import ABSENT_ROLES, Finding, FindingKind, list_findings
-from rapid.board.health.reader import read_work
-from rapid.board.next_visit.schedule import N_ANNOUNCED_VISITS, make_schedule
-from rapid.board.next_visit.store import get_announced
+from rapid.base.runtime.clock import utc_now
+from rapid.coordination.health.findings import ABSENT_ROLES, FindingKind, HealthFinding, list_findings
+from rapid.coordination.health.reader import read_work
+from rapid.coordination.next_visit.schedule import N_ANNOUNCED_VISITS, make_schedule
+from rapid.coordination.next_visit.store import get_announced
+from rapid.coordination.verdicts.currency import SCIENCE_POOL, find_stoppage
 from rapid.display.headline import AvailableRoles
 from rapid.display.live.backend_health import needs_banner
 from rapid.display.live.reader import EventReader
@@ -24,9 +25,6 @@ from rapid.stores.results.orders.models import SupervisorRecord
 from rapid.stores.results.orders.store import ClusterOrderStore
 
 log = structlog.get_logger()
-
-SCIENCE_POOL = "science"
-"""Name of the worker pool that processes new images."""
 
 STARTUP_GRACE_S = 60.0
 """Time that a new worker may need for its first heartbeat. After that it sends them even while it compiles code."""
@@ -63,7 +61,7 @@ def available_roles(
     supervisors: list[SupervisorRecord],
     *,
     n_starting: int = 0,
-    findings: Sequence[Finding] = (),
+    findings: Sequence[HealthFinding] = (),
 ) -> AvailableRoles:
     """Return the available roles, with the most basic of the findings that has no banner of its own.
 
@@ -92,6 +90,7 @@ def available_roles(
         n_starting=n_starting,
         has_head=bool(status.leader),
         has_gather=all(finding.kind is not FindingKind.NO_GATHER for finding in findings),
+        stoppage=find_stoppage(status, findings),
         problem=problem,
         advice=advice,
     )
@@ -105,9 +104,7 @@ async def poll_available_roles(reader: EventReader) -> None:
         try:
             work = await reader.query_redis(reader.job_queue.execute(read_work))
             status, findings = work.status, list_findings(work)
-            supervisors = await reader.query_results(
-                lambda: operations_store.supervisors(camera, now=datetime.now(UTC))
-            )
+            supervisors = await reader.query_results(lambda: operations_store.supervisors(camera, now=utc_now()))
             count_starting_operation = count_starting_workers(
                 reader.job_queue.prefix, pool=SCIENCE_POOL, now_ms=status.now_ms
             )
@@ -119,8 +116,8 @@ async def poll_available_roles(reader: EventReader) -> None:
                 supervisors = []
             reader.set_available_roles(available_roles(status, supervisors, n_starting=n_starting, findings=findings))
             visits = await reader.query_redis(reader.job_queue.execute(get_announced, N_ANNOUNCED_VISITS))
-            reader.set_announced_visits(make_schedule(visits, queue_now_ms=status.now_ms, now=datetime.now(UTC)))
+            reader.set_announced_visits(make_schedule(visits, queue_now_ms=status.now_ms, now=utc_now()))
         except StoreError:
             reader.set_available_roles(None)  # The page reports which backend is unavailable.
-        reader.announce_overdue_verdict()
+        await reader.read_people()  # This also notices what time alone has changed, which raises no event.
         await asyncio.sleep(reader.settings.heartbeat_s / 2)

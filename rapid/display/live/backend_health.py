@@ -5,13 +5,14 @@ The display checks Redis and the results store itself, and reads the findings ab
 
 import asyncio
 from collections.abc import Awaitable
-from datetime import UTC, datetime, timedelta
+from datetime import timedelta
 from typing import TypeVar
 
+from rapid.base.runtime.clock import utc_now
 from rapid.base.runtime.store_probe import PROBE_TIMEOUT_S, StoreProbe
-from rapid.board.health.findings import Finding, FindingKind
-from rapid.board.health.reader import HealthReader
-from rapid.board.health.reports import RECEIVER_PREFIX
+from rapid.coordination.health.findings import FindingKind, HealthFinding
+from rapid.coordination.health.reader import HealthReader
+from rapid.coordination.health.reports import RECEIVER_PREFIX
 from rapid.display.live.broadcast import EventBroadcaster, ServerSentEvent
 from rapid.display.models import BackendHealth
 from rapid.errors import Store, StoreError
@@ -94,7 +95,7 @@ class BackendMonitor:
         reported = {}
         for finding in filter(needs_banner, health.findings):
             earlier = self._reported_by_others.get(finding.source)
-            since = earlier.since if earlier else datetime.now(UTC) - timedelta(seconds=finding.waited_s)
+            since = earlier.since if earlier else utc_now() - timedelta(seconds=finding.waited_s)
             reported[finding.source] = BackendHealth(
                 name=finding.source, is_up=False, since=since, reason=finding.cause, message=finding.text
             )
@@ -108,11 +109,11 @@ class BackendMonitor:
         )
 
 
-def needs_banner(finding: Finding) -> bool:
+def needs_banner(finding: HealthFinding) -> bool:
     """Return whether every page must show a finding. The others have a headline or a stored alert."""
     is_stoppage = finding.kind is FindingKind.STOPPED or finding.source in set(Store)
     return is_stoppage or finding.source.startswith((RECEIVER_PREFIX, "publisher"))
 
 
 def _make_backend_health(name: str, reason: str | None) -> BackendHealth:
-    return BackendHealth(name=name, is_up=reason is None, since=datetime.now(UTC), reason=reason)
+    return BackendHealth(name=name, is_up=reason is None, since=utc_now(), reason=reason)

@@ -13,10 +13,10 @@ import json
 from collections import OrderedDict, deque
 from collections.abc import AsyncIterator, Callable, Iterator
 from contextlib import contextmanager
-from dataclasses import dataclass
-from datetime import UTC, datetime
+from dataclasses import dataclass, replace
 from typing import Any
 
+from rapid.base.runtime.clock import utc_now
 from rapid.job_queue.redis_operation import stream_position
 
 WAKEUPS_PER_ITERATION = 4
@@ -34,6 +34,8 @@ class ServerSentEvent:
     """The event id as a pair that sorts in stream order; None for an event without an id."""
     frame: bytes
     """The bytes to send."""
+    is_repeated: bool = False
+    """Whether it has the position of the event before it, so that a browser with that id may have missed it."""
 
     @classmethod
     def make(cls, kind: str, data: Any, *, event_id: str = "") -> "ServerSentEvent":
@@ -51,7 +53,7 @@ def heartbeat() -> bytes:
     It is a named event rather than an SSE comment, because browsers do not pass comments to the page, and the page must
     notice when heartbeats stop.
     """
-    return ServerSentEvent.make("heartbeat", {"server_time": datetime.now(UTC).isoformat()}).frame
+    return ServerSentEvent.make("heartbeat", {"server_time": utc_now().isoformat()}).frame
 
 
 class _WakeQueue:
@@ -72,7 +74,7 @@ class _WakeQueue:
             asyncio.get_running_loop().call_soon(self._wake_some)
 
 
-class Subscription:
+class BrowserSubscription:
     """The messages for one browser."""
 
     def __init__(
@@ -99,6 +101,13 @@ class Subscription:
             self._schedule_wakeup(self._wakeup_event)
         else:
             self._wakeup_event.set()  # Wake it now, so that throttling never causes a disconnection.
+
+    def take_repeated(self) -> bytes:
+        """Return the first of the missed messages, which have no id, and remove them from the queue."""
+        frames = []
+        while self._queue and self._queue[0].is_repeated:
+            frames.append(self._queue.popleft().frame)
+        return b"".join(frames)
 
     def close(self) -> None:
         """End the stream after the queued messages are sent."""
@@ -145,7 +154,7 @@ class EventBroadcaster:
         self._history: deque[ServerSentEvent] = deque()
         self._history_length, self._history_bytes = history_length, 0
         self._max_queued_events = max_queued_events
-        self._subscriptions: set[Subscription] = set()
+        self._subscriptions: set[BrowserSubscription] = set()
         self._wake_queue = _WakeQueue()
         self._history_start: tuple[int, int] = (0, 0)
         self._is_closed = False
@@ -166,8 +175,17 @@ class EventBroadcaster:
         self._history_bytes = 0
         self._history_start = stream_position(event_id) if event_id else (0, 0)
 
-    def publish(self, message: ServerSentEvent) -> None:
-        """Send a message to every browser. Never blocks."""
+    def publish(self, message: ServerSentEvent, *, is_kept: bool = False) -> None:
+        """Send a message to every browser. Never blocks.
+
+        Parameters
+        ----------
+        is_kept
+            Whether a message without an id is repeated for browsers that connect later. It must be harmless to get it twice.
+        """
+        if message.position is None and is_kept:
+            newest = self._history[-1].position if self._history else None
+            message = replace(message, position=newest or self._history_start, is_repeated=True)
         if message.position is not None:
             self._history.append(message)
             self._history_bytes += len(message.frame)
@@ -186,10 +204,15 @@ class EventBroadcaster:
             return None
         if position < self._history_start:
             return None
-        return [message for message in self._history if message.position is not None and message.position > position]
+        return [
+            message
+            for message in self._history
+            if message.position
+            and (message.position > position or (message.position == position and message.is_repeated))
+        ]
 
     @contextmanager
-    def subscribe(self, after: str | None, *, is_anonymous: bool = False) -> Iterator[Subscription]:
+    def subscribe(self, after: str | None, *, is_anonymous: bool = False) -> Iterator[BrowserSubscription]:
         """Subscribe a browser for the duration of a ``with`` block.
 
         Parameters
@@ -206,7 +229,7 @@ class EventBroadcaster:
                 missed if missed is not None else [ServerSentEvent.make("reset", {"reason": "too long away"})]
             )
         schedule_wakeup = self._wake_queue.add if is_anonymous else asyncio.Event.set
-        subscription = Subscription(
+        subscription = BrowserSubscription(
             missed_events, max_queued_events=self._max_queued_events, schedule_wakeup=schedule_wakeup
         )
         if self._is_closed:

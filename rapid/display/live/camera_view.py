@@ -47,7 +47,7 @@ def _list_default_tolerances(camera: Camera) -> dict[str, Tolerance]:
     limit = find_bad_motion_arcsec(camera.name)
     if limit is None:
         return {}
-    return {"mount": Tolerance(high=limit, why="The summit shows a larger image motion as bad.")}
+    return {"mount": Tolerance(high=limit, reason="The summit shows a larger image motion as bad.")}
 
 
 def _read_goals(camera: Camera, settings: DisplaySettings) -> dict[str, GoalView]:

@@ -9,13 +9,14 @@ import asyncio
 import contextlib
 import time
 from collections.abc import Callable
-from datetime import UTC, datetime, timedelta
+from datetime import datetime, timedelta
 from functools import partial
 from typing import Any
 
 import structlog
 
 from payloads.verdict.requirements import load_requirements
+from rapid.base.runtime.clock import utc_now
 from rapid.base.runtime.lru_cache import LruCache
 from rapid.base.runtime.outage import Outage
 from rapid.definitions.exposure.arrival_stamp import find_newest_exposure, get_clock_epoch
@@ -31,7 +32,6 @@ from rapid.job_queue.event_pace import EventThrottle
 from rapid.job_queue.models import WITHDRAWN_KEY, BatchKey, BatchState, Event, EventKind
 from rapid.job_queue.redis_operation import stream_position
 from rapid.job_queue.replies import parse_key
-from rapid.stores.alerts.models import ALERT_EVENT_KEY
 from rapid.stores.results.models import DetectorState
 from rapid.stores.results.newest import read_latest_summaries
 
@@ -69,9 +69,13 @@ _MESSAGE_BY_EVENT = {
     EventKind.CALIB_CERTIFIED: "calibs",
     EventKind.REQUEST_CHANGED: "requests",
     EventKind.LOG_CHANGED: "log",
+    EventKind.ALERT_CHANGED: "alerts",
     EventKind.CLUSTER_CHANGED: "cluster",
 }
 """Events that concern no exposure are forwarded under these names, and the pages then reload the data."""
+
+PEOPLE_MESSAGES = frozenset({"log", "exclusions", "alerts"})
+"""The messages after which the grades that count, or the states of the actions, may be different."""
 
 
 class _PendingChanges:
@@ -164,9 +168,7 @@ class EventFollower:
             if key.run == self._settings.run
         ]
         night = await self._load_stored_night(*filter(None, batch_states))
-        clock_offset_ms = await self._reader.query_redis(self._job_queue.now_ms()) - round(
-            datetime.now(UTC).timestamp() * 1000
-        )
+        clock_offset_ms = await self._reader.query_redis(self._job_queue.now_ms()) - round(utc_now().timestamp() * 1000)
         # Do not await between these two steps, so that no request sees the night without its newest exposures.
         self._reader.set_night(night)
         for batch_state in filter(None, batch_states):
@@ -178,6 +180,7 @@ class EventFollower:
             )
         await self._read_quarantined()
         await self._load_metrics()
+        await self._reader.read_people()
         self._reader.last_event_id = newest_event_id
         self._broadcaster.start_at(newest_event_id)
         self._reader.is_night_loaded = True
@@ -189,7 +192,7 @@ class EventFollower:
         """Return the newest night among the stored ones and those of some batches, filled with its stored summaries."""
         nights = await self._reader.query_results(lambda: self._results.nights(self._camera.name))
         latest = await self._reader.query_results(lambda: read_latest_summaries(self._results, self._camera.name))
-        now = datetime.now(UTC)
+        now = utc_now()
         epochs_and_ids = [
             *((get_clock_epoch(batch.info), batch.key.exposure_id) for batch in batches),
             *((get_clock_epoch(summary.info), summary.exposure) for summary in latest),
@@ -210,6 +213,7 @@ class EventFollower:
         self._reader.set_night(await self._load_stored_night())
         if self._night.exposures:
             await self._load_metrics()
+            await self._reader.read_people()
             # A page that was loaded while the night was still empty, and connects only now, must reload its data.
             self._reader.last_event_id = EVENT_ID_STORE_ONLY
             self._broadcaster.start_at(EVENT_ID_STORE_ONLY)
@@ -218,7 +222,7 @@ class EventFollower:
 
     async def _load_metrics(self) -> None:
         """Load the detector metrics that *Now* shows from the store, if the job queue no longer has them."""
-        for shown in filter(None, {self._night.newest, self._night.find_current(datetime.now(UTC))}):
+        for shown in filter(None, {self._night.newest, self._night.find_current(utc_now())}):
             if not all(status.metrics for status in self._night.view(shown).detectors if status.state == "finished"):
                 read = partial(self._results.results, shown, camera=self._camera.name, run=self._settings.run)
                 self._night.put_results(await self._reader.query_results(read))
@@ -237,7 +241,7 @@ class EventFollower:
 
     async def _apply_events(self, events: list[Event]) -> None:
         changes = _PendingChanges()
-        self._night.now = datetime.now(UTC)
+        self._night.now = utc_now()
         for event in events:
             try:
                 await self._apply_event(event, changes)
@@ -251,11 +255,15 @@ class EventFollower:
             for exposure_id, quarantined_statuses in (await self._read_quarantined()).items():
                 changes.record(exposure_id, quarantined_statuses)
                 changes.new_exposure_ids |= {exposure_id} - known_exposures
+        for exposure_id in changes.detector_statuses.keys() & self._night.exposures.keys():
+            await self._update_provisional_verdict(self._night.exposures[exposure_id].main_batch)
+        # Nothing is awaited from here on, so that the rows and the situation of the message belong together.
+        for exposure_id in self._reader.renew_situation():
+            changes.record(exposure_id, [])
         updates = []
         for exposure_id, detector_statuses in changes.detector_statuses.items():
             if exposure_id not in self._night.exposures:
                 continue  # belongs to an older night than the shown one
-            await self._update_provisional_verdict(self._night.exposures[exposure_id].main_batch)
             view = self._night.view(exposure_id)
             has_new_metadata = exposure_id in changes.new_exposure_ids or exposure_id in changes.summarised_exposure_ids
             update = ExposureUpdate(
@@ -271,6 +279,8 @@ class EventFollower:
         # Give the notifications the same id, so that the history replays them to a page that connects only now.
         for kind, data in changes.notifications:
             self._broadcaster.publish(ServerSentEvent.make(kind, data, event_id=self._reader.last_event_id))
+        if any(kind in PEOPLE_MESSAGES for kind, _ in changes.notifications):
+            await self._reader.read_people()
 
     async def _update_provisional_verdict(self, batch: LiveBatch) -> None:
         """Update the provisional verdict of an exposure if enough new CCDs have finished."""
@@ -287,9 +297,11 @@ class EventFollower:
             log.exception("provisional verdict failed", pipeline=batch.pipeline, error=repr(error))
 
     async def _apply_event(self, event: Event, changes: _PendingChanges) -> None:
+        if event.kind is EventKind.POSITION_MARKED:
+            changes.notifications.append(("position", dict(event.data)))
+            return
         if event.kind in _MESSAGE_BY_EVENT:
-            kind = "alerts" if ALERT_EVENT_KEY in event.data else _MESSAGE_BY_EVENT[event.kind]
-            changes.notifications.append((kind, dict(event.data)))
+            changes.notifications.append((_MESSAGE_BY_EVENT[event.kind], dict(event.data)))
             if event.kind is EventKind.REQUEST_CHANGED:
                 self._on_request(str(event.data.get("request_id")))
             return

@@ -71,6 +71,8 @@ def make_dashboard_tiles(tolerances: Mapping[str, Tolerance]) -> dict[str, list[
         if (existing_tile := tiles[tile_spec.page].get(tile_spec.id)) is not None:
             existing_tile.keys.extend(metric_keys)
             continue
+        tolerance = tolerances.get(tile_spec.id)
+        limits = {} if tolerance is None else tolerance.model_dump(exclude={"reason"}) | {"why": tolerance.reason}
         tiles[tile_spec.page][tile_spec.id] = DashboardTileView(
             id=tile_spec.id,
             title=tile_spec.title or metric.title,
@@ -80,7 +82,7 @@ def make_dashboard_tiles(tolerances: Mapping[str, Tolerance]) -> dict[str, list[
             is_optional=tile_spec.is_optional,
             range=metric.range,
             needs=tile_spec.needs,
-            **(tolerances[tile_spec.id].model_dump() if tile_spec.id in tolerances else {}),
+            **limits,
         )
     for tile_spec, quantity in secondary_metrics:
         if (tile := tiles[tile_spec.page].get(tile_spec.id)) is not None:

@@ -11,15 +11,16 @@ from itertools import pairwise
 from typing import Any
 
 from rapid.alerts.rhythm import Beat
+from rapid.coordination.verdicts.currency import Arrival, choose_current_exposure, has_final_verdict
+from rapid.coordination.verdicts.decide import Situation
+from rapid.coordination.verdicts.last_image import make_beat
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.arrival_stamp import get_clock_epoch
 from rapid.definitions.exposure.detector_files import extract_file_name
 from rapid.definitions.exposure.ids import N_SEQ_NUMS, chronological_key, exposure_id_to_day_obs
 from rapid.definitions.exposure.times import as_utc, last_night
 from rapid.display.headline import AvailableRoles, Headline, make_empty_headline
-from rapid.display.live.current_exposure import choose_current_exposure, has_final_verdict
 from rapid.display.live.exposure_state import NO_PIPELINE, LiveExposure
-from rapid.display.live.image_age import make_beat
 from rapid.display.live.metric_catalogue import add_derived_metrics
 from rapid.display.live.table_rows import make_row
 from rapid.display.models import ExposureRow, ExposureView, LiveDetectorStatus
@@ -93,6 +94,8 @@ class LiveNight:
         self.exposures: dict[int, LiveExposure] = {}
         self.hindsight = Hindsight()
         """The verdicts that rows show in place of the stored ones."""
+        self.situation = Situation()
+        """What else the current verdicts of the rows depend on."""
         self.change_counts: dict[tuple[int, str], int] = {}
         """The change counter that each summary in memory has at least, by exposure and pipeline."""
         self._unassigned_raw: QuarantineRecord | None = None
@@ -289,6 +292,22 @@ class LiveNight:
             old.exposure for old, new in pairs if old.verdict and new.verdict and old.verdict.text != new.verdict.text
         }
 
+    def put_situation(self, situation: Situation) -> set[int]:
+        """Record a new situation; return the exposures whose current verdict it may change."""
+        earlier, self.situation = self.situation, situation
+        changed: set[int | None] = set()
+        if earlier.opinions is not situation.opinions:
+            graded = earlier.opinions.keys() | situation.opinions.keys()
+            changed |= {one for one in graded if earlier.opinions.get(one) != situation.opinions.get(one)}
+        if (earlier.newest, earlier.alerts) != (situation.newest, situation.alerts):
+            changed |= {earlier.newest.exposure_id, situation.newest.exposure_id}
+            changed |= set(earlier.newest.later_ids).symmetric_difference(situation.newest.later_ids)
+
+        shown = {exposure_id for exposure_id in changed if exposure_id is not None and exposure_id in self.exposures}
+        for exposure_id in shown:
+            self._cached_rows.pop(exposure_id, None)
+        return shown
+
     # -- Queries -----------------------------------------------------------------------------------
 
     @property
@@ -302,10 +321,14 @@ class LiveNight:
         """Id of the newest exposure, or `None` in an empty night."""
         return next(iter(self._sort_exposures()), None)
 
+    def choose_current(self, now: datetime) -> list[Arrival]:
+        """Return the exposure whose verdict applies, followed by the later ones."""
+        arrivals = (self.exposures[exposure_id].arrival for exposure_id in self._sort_exposures())
+        return choose_current_exposure(arrivals, now=now)
+
     def find_current(self, now: datetime) -> int | None:
         """Return the id of the exposure whose verdict applies."""
-        exposures = (self.exposures[exposure_id] for exposure_id in self.newest_first())
-        return choose_current_exposure(exposures, now=now) or self.newest
+        return next((arrival.exposure_id for arrival in self.choose_current(now)), None)
 
     @property
     def median_interval_s(self) -> float | None:
@@ -380,6 +403,7 @@ class LiveNight:
             available_roles=self.available_roles,
             time_order=self._sort_key(exposure_id)[0],
             hindsight=self.hindsight,
+            situation=self.situation,
         )
 
     def get_cached_row(self, exposure_id: int) -> ExposureRow:

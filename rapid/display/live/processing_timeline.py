@@ -10,7 +10,7 @@ from typing import Any
 
 from pydantic import Field
 
-from rapid.board.publishing.status import SentRow
+from rapid.coordination.publishing.status import SentRow
 from rapid.definitions.exposure.stored_metadata import StoredMetadata
 from rapid.definitions.exposure.times import as_utc, tai_to_utc
 from rapid.display.live.night import ms_to_datetime

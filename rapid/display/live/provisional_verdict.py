@@ -9,7 +9,7 @@ from typing import Any
 
 from payloads.focal_plane.sky_angles import moon_metrics
 from payloads.focal_plane.statistics import focal_plane_metrics
-from payloads.verdict.features.inputs import DetectorRow
+from payloads.verdict.features.inputs import PlainDetector
 from payloads.verdict.judge import judge
 from payloads.verdict.requirements import Requirements
 from payloads.verdict.verdict import Verdict
@@ -31,6 +31,7 @@ class _PartialSummary:
     info: dict[str, Any]
     control: dict[str, Any]
     detectors: dict[int, DetectorStatus]
+    is_build: bool = False
 
 
 def count_ccds_if_verdict_due(batch: LiveBatch) -> int:
@@ -49,7 +50,7 @@ def count_ccds_if_verdict_due(batch: LiveBatch) -> int:
 def make_provisional_verdict(batch: LiveBatch, camera: Camera, requirements: Requirements) -> Verdict | None:
     """Return the verdict on the finished CCDs of a batch; None if their stars were not measured."""
     first_results = [
-        DetectorRow(detector_status.detector, dict(detector_status.metrics))
+        PlainDetector(detector_status.detector, dict(detector_status.metrics))
         for detector_status in batch.detector_statuses.values()
         if detector_status.state is DetectorState.FINISHED and detector_status.detector in camera.by_id
     ]

@@ -5,27 +5,35 @@
 
 import asyncio
 import contextlib
-from collections.abc import Awaitable, Callable, Sequence
-from datetime import UTC, datetime, timedelta
+from collections.abc import Awaitable, Callable, Collection, Sequence
+from dataclasses import dataclass, field
+from datetime import timedelta
 from functools import partial
 from typing import Any, TypeVar
 
 from rapid.alerts.rhythm import AnnouncedVisit
 from rapid.base.http.fair_queue import is_anonymous_request
+from rapid.base.runtime.clock import utc_now
+from rapid.coordination.verdicts.currency import judge_currency
+from rapid.coordination.verdicts.decide import Situation
+from rapid.coordination.verdicts.last_image import LastImage, describe_last_image
 from rapid.definitions.camera.models import Camera
-from rapid.display.headline import AvailableRoles, Headline
+from rapid.display.headline import AvailableRoles
 from rapid.display.live.backend_health import REDIS_BACKEND, RESULTS_BACKEND, BackendMonitor
 from rapid.display.live.broadcast import EventBroadcaster, ServerSentEvent
-from rapid.display.live.image_age import describe_last_image
 from rapid.display.live.night import LiveNight
 from rapid.display.live.stored_hindsight import StoredHindsight
-from rapid.display.models import BackendHealth, ExposureUpdate, LastImage
+from rapid.display.models import BackendHealth, ExposureUpdate
 from rapid.display.settings import DisplaySettings
 from rapid.errors import StoreError
 from rapid.job_queue.client import AsyncJobQueue
 from rapid.job_queue.models import EventKind
 from rapid.judging.hindsight import Hindsight
+from rapid.stores.alerts.models import Alert
+from rapid.stores.alerts.night_state import NightState, NightStateStore
+from rapid.stores.alerts.store import AlertStore
 from rapid.stores.nightlog.night import load_compact_exposure_summaries
+from rapid.stores.nightlog.opinions import Opinions, read_opinions
 from rapid.stores.products.store import ProductsStore
 from rapid.stores.results.models import ExposureSummary
 from rapid.stores.results.store import ResultsStore
@@ -41,6 +49,19 @@ A page that connects with a lower id than the current one reloads its data."""
 
 MAX_ANONYMOUS_QUERIES = 4
 """Maximum number of concurrent queries for anonymous clients. Other connections are reserved for updates and changes."""
+
+
+PEOPLE_TIMEOUT_S = 2.0
+"""Time after which a page gets what people had said when that was last read."""
+
+
+@dataclass(frozen=True)
+class PeopleInput:
+    """What people have said: about the exposures of a night, in alerts, and about the state of the night."""
+
+    opinions: Opinions = field(default_factory=dict)
+    alerts: Sequence[Alert] = ()
+    night_state: NightState = NightState.OBSERVING
 
 
 class EventReader:
@@ -78,7 +99,8 @@ class EventReader:
         self._anonymous_queries = asyncio.Semaphore(MAX_ANONYMOUS_QUERIES)
         self.is_night_loaded = False
         self.announced_visits: Sequence[AnnouncedVisit] = ()
-        self._current_id: int | None = None
+        self._people = PeopleInput()
+        self._reading_people, self._n_readings = asyncio.Lock(), 0
 
     @property
     def backend_health(self) -> list[BackendHealth]:
@@ -99,23 +121,24 @@ class EventReader:
     @property
     def last_image(self) -> LastImage | None:
         """The newest image, with the time at which the next one is overdue; None in an empty night."""
-        return self._describe_last_image(self.night.headline)
+        newest = self.night.newest
+        return None if newest is None else self._describe_last_image(self.night.row(newest).current.headline.word)
 
-    def _describe_last_image(self, headline: Headline) -> LastImage | None:
+    def _describe_last_image(self, grade_text: str) -> LastImage | None:
         newest = self.night.newest
         if newest is None:
             return None
         live_exposure = self.night.exposures[newest]
         return describe_last_image(
             newest,
-            headline.word,
+            grade_text,
             self.camera,
             arrived_at=live_exposure.first_seen,
             info=live_exposure.main_batch.info,
             is_sky=live_exposure.main_batch.is_sky,
             earlier=self.night.earlier_beats,
             visits=self.announced_visits,
-            current_id=self.night.find_current(datetime.now(UTC)),
+            current_id=self.night.situation.newest.exposure_id,
         )
 
     async def query_results(self, query: Callable[[], T]) -> T:
@@ -137,6 +160,7 @@ class EventReader:
 
         If Redis is down, only this display's browsers are notified, with a server-sent event named ``kind``.
         """
+        await self.read_people()
         try:
             await self.query_redis(self.job_queue.publish(event, data=data))
         except StoreError:
@@ -171,8 +195,54 @@ class EventReader:
         night.change_counts = counts
 
         changed |= night.put_hindsight(hindsight)
-        if updates := [ExposureUpdate(row=night.row(shown), cells=[]) for shown in changed & night.exposures.keys()]:
-            self.publish_updates(updates)
+        self.publish_rows((changed & night.exposures.keys()) | self.renew_situation())
+
+    async def read_people(self) -> None:
+        """Read what people have said, and send the rows whose current verdict has changed. This raises no error."""
+        n_readings = self._n_readings
+        with contextlib.suppress(StoreError, TimeoutError):
+            async with asyncio.timeout(PEOPLE_TIMEOUT_S), self._reading_people:
+                if n_readings == self._n_readings:  # Otherwise a reading that began after this call has served it.
+                    self._n_readings += 1
+                    self._people = await self.query_results(partial(self._read_people, self.night.day_obs))
+        self.publish_rows(self.renew_situation())
+
+    def _read_people(self, day_obs: int | None) -> PeopleInput:
+        camera, engine = self.camera.name, self.results.engine
+        return PeopleInput(
+            read_opinions(self.results, camera, day_obs) if day_obs else {},
+            AlertStore(engine).list_with_orders(camera, now=utc_now()),
+            NightStateStore(engine).current(camera).state,
+        )
+
+    @property
+    def night_state(self) -> NightState:
+        """Whether the night is observing, paused or ended."""
+        return self._people.night_state
+
+    @property
+    def stoppage(self) -> str | None:
+        """Why no new verdict can come; empty if one can, and None if that is not known."""
+        if roles := self.night.available_roles:
+            return roles.stoppage
+        return None if any(not backend.is_up for backend in self.backend_health) else ""
+
+    def renew_situation(self) -> set[int]:
+        """Bring the night's situation up to the present; return the exposures whose rows must be sent again."""
+        night, people, now = self.night, self._people, utc_now()
+        newest = judge_currency(
+            night.choose_current(now),
+            self._describe_last_image(""),
+            stoppage=self.stoppage,
+            night_state=people.night_state,
+            now=now,
+        )
+        return night.put_situation(Situation(people.opinions, people.alerts, newest))
+
+    def publish_rows(self, exposure_ids: Collection[int]) -> None:
+        """Send the browsers the rows of some exposures, if there are any."""
+        if exposure_ids:
+            self.publish_updates([ExposureUpdate(row=self.night.row(one), cells=[]) for one in sorted(exposure_ids)])
 
     def publish_reset(self, reason: str) -> None:
         """Tell the browsers to load their data again."""
@@ -184,15 +254,16 @@ class EventReader:
         """Replace the current night."""
         night.available_roles, night.hindsight = self.night.available_roles, self.night.hindsight
         self.night = night
+        self.renew_situation()
 
     def publish_updates(self, updates: list[ExposureUpdate], *, event_id: str = "") -> None:
         """Send the browsers some changed exposures, with the state of the newest one."""
         night = self.night
         # Building an exposure's table row takes milliseconds with many CCDs, so reuse the headline of the update's row.
-        is_newest = len(updates) == 1 and updates[0].row.exposure_id == night.newest
-        headline = updates[0].row.headline if is_newest else night.headline
-        last_image = self._describe_last_image(headline)
-        self._current_id = None if last_image is None else last_image.current_id
+        newest = next((update.row for update in updates if update.row.exposure_id == night.newest), None)
+        newest = newest or (None if night.newest is None else night.row(night.newest))
+        headline = newest.headline if newest else night.headline
+        last_image = self._describe_last_image(newest.current.headline.word) if newest else None
         message = {
             "exposures": [update.model_dump(mode="json") for update in updates],
             "cadence_s": self.cadence_s,
@@ -200,23 +271,15 @@ class EventReader:
             "problem": night.processing_problem,
             "last": None if last_image is None else last_image.model_dump(mode="json"),
         }
-        self.broadcaster.publish(ServerSentEvent.make("exposures", message, event_id=event_id))
-
-    def announce_overdue_verdict(self) -> None:
-        """Tell the browsers if a verdict has stopped applying because the next one is overdue, which raises no event."""
-        previous_id = self._current_id
-        self._current_id = self.night.find_current(datetime.now(UTC))
-        if previous_id not in {None, self._current_id}:
-            self.publish_updates([])
+        self.broadcaster.publish(ServerSentEvent.make("exposures", message, event_id=event_id), is_kept=True)
 
     def set_available_roles(self, available_roles: AvailableRoles | None) -> None:
         """Record the available roles, and send changes to the browsers."""
         if available_roles == self.night.available_roles:
             return
         self.night.available_roles = available_roles
-        newest = self.night.newest
-        rows = [] if newest is None else [ExposureUpdate(row=self.night.row(newest), cells=[])]
-        self.publish_updates(rows)
+        changed = self.renew_situation().union(filter(None, [self.night.newest]))
+        self.publish_updates([ExposureUpdate(row=self.night.row(one), cells=[]) for one in sorted(changed)])
 
     def set_announced_visits(self, visits: Sequence[AnnouncedVisit]) -> None:
         """Record the announced visits, and tell the browsers if that changes when the next image is overdue."""

@@ -94,7 +94,7 @@ async def follow_settling(reader: EventReader) -> None:
             renewed |= (known_due | shown_due) - due
             if renewed or due != known_due:
                 message = {"due": sorted(due), "renewed": sorted(renewed)}
-                reader.broadcaster.publish(ServerSentEvent.make("settling", message))
+                reader.broadcaster.publish(ServerSentEvent.make("settling", message), is_kept=True)
             known_revisions, known_due, known_event_id = revisions, due, event_id
 
 

@@ -9,16 +9,22 @@ from payloads.focal_plane.sky_angles import find_zenith_direction
 from payloads.measured import as_finite_float
 from payloads.night.exposures import measured_transparency
 from payloads.night.totals import is_for_focus
+from payloads.verdict.estimators import MAX_GOOD_FWHM_RATIO
+from payloads.verdict.grades import LimitedQuantity
 from payloads.verdict.models import CauseKind
-from payloads.verdict.verdict import UnmeasuredCode, Verdict
+from payloads.verdict.verdict import Check, UnmeasuredCode, Verdict
+from rapid.coordination.verdicts.best_focus import is_in_labelled_sweep
+from rapid.coordination.verdicts.decide import Situation, make_current_verdict
 from rapid.definitions.camera.models import Camera
+from rapid.definitions.exposure.expected_detectors import describe_measured_rows
 from rapid.definitions.exposure.ids import exposure_id_to_day_obs, exposure_id_to_seq_num
 from rapid.definitions.exposure.models import ImageType
 from rapid.definitions.exposure.names import name_exposure, short_name_exposure
-from rapid.definitions.exposure.skipped_detectors import describe_measured_rows
 from rapid.definitions.exposure.stored_metadata import StoredMetadata
+from rapid.definitions.exposure.target_names import normalise_target
 from rapid.definitions.pipeline.store import find_pipeline_kind
 from rapid.definitions.pipeline_kinds import PipelineKind
+from rapid.display.current_headline import show_verdict
 from rapid.display.headline import (
     AvailableRoles,
     Headline,
@@ -35,7 +41,7 @@ from rapid.display.models import CheckedValue, ExposureRow, ExposureState, LiveD
 from rapid.documents import from_attributes
 from rapid.job_queue.replies import QUEUED_REASON
 from rapid.judging.hindsight import Hindsight
-from rapid.stores.results.models import DetectorState, DetectorStatus, ExposureSummary, Scalar
+from rapid.stores.results.models import DROPPED_REASON, DetectorState, DetectorStatus, ExposureSummary, Scalar
 
 WAVEFRONT_PREFIX = "wavefront_"
 """Prefix of metrics from wavefront sensors."""
@@ -55,6 +61,7 @@ def make_row(
     available_roles: AvailableRoles | None = None,
     time_order: int = 0,
     hindsight: Hindsight | None = None,
+    situation: Situation | None = None,
 ) -> ExposureRow:
     """Return an exposure's table row, from its newest summary or, until there is one, from the finished detectors.
 
@@ -66,6 +73,8 @@ def make_row(
         The key that sorts the night's exposures by time.
     hindsight
         The verdicts to show in place of the stored ones. A grade that differs from the stored one gets a note.
+    situation
+        What else the current verdict depends on. By default the exposure is an earlier one without an observer's input.
     """
     main_batch = live_exposure.main_batch
     detector_statuses = main_batch.detector_statuses.values()
@@ -87,14 +96,15 @@ def make_row(
     missing_notes = describe_missing_detectors(
         names_not_read_out, ((detector.name, detector.state, detector.reason) for detector in missing_detectors)
     )
-    if summary is not None and (summary.n_finished or not summary.n_expected):
+    judged = summary if summary is not None and (summary.n_finished or not summary.n_expected) else None
+    if summary is not None and judged is not None:
         headline = make_verdict_headline(_drop_needless_notes(summary), missing_notes)
         if stored and stored.verdict and summary.verdict and stored.verdict.judgement is not summary.verdict.judgement:
             note = f"This is the grade with hindsight. At the time, it was {stored.verdict.judgement.word}."
             headline = headline.model_copy(update={"also": [*headline.also, note]})
         if summary.kept_note:
             headline = _mark_as_kept(headline, summary.kept_note)
-        if main_batch.image_type == ImageType.FOCUS.value and not (summary.verdict and summary.verdict.is_in_sweep):
+        if is_in_labelled_sweep(summary):
             size_unit = "″" if camera is None or camera.has_pixel_scale else " px"
             headline = make_sweep_headline(headline, summary.metrics, summary.info, size_unit=size_unit)
     else:
@@ -123,6 +133,10 @@ def make_row(
         name=name_exposure(live_exposure.exposure_id, header_values),
         short_name=short_name_exposure(live_exposure.exposure_id, header_values),
         place=time_order,
+        target_keys={
+            "object_name": normalise_target(metadata.object_name),
+            "program": normalise_target(metadata.program),
+        },
         image_type=main_batch.image_type,
         is_sky=main_batch.is_sky,
         is_spectrum=find_pipeline_kind(main_batch.pipeline) is PipelineKind.SPECTRUM,
@@ -133,6 +147,9 @@ def make_row(
         zenith_deg=find_zenith_direction(header_values, camera) if camera is not None else None,
         focus_z_mm=as_finite_float(header_values.get("focus_z_mm")),
         headline=headline,
+        current=show_verdict(
+            make_current_verdict(live_exposure.exposure_id, judged, situation or Situation()), headline
+        ),
         checks=_collect_checked_values(summary),
         state=state,
         pipeline=main_batch.pipeline,
@@ -143,7 +160,8 @@ def make_row(
         n_failed=n_failed,
         n_expected=n_expected,
         n_excluded=n_excluded,
-        n_later=states.count(DetectorState.SUPERSEDED),
+        n_later=states.count(DetectorState.SUPERSEDED)
+        - sum(status.reason == DROPPED_REASON for status in statuses.values()),
         pattern=main_batch.control.get("pattern"),
         rows_note=describe_measured_rows(summary_metrics.get("measured_fraction"), main_batch.control),
         faults=describe_detector_faults(summary.verdict if summary else None),
@@ -177,7 +195,13 @@ def _drop_needless_notes(summary: ExposureSummary) -> Verdict | None:
 
 def _collect_checked_values(summary: ExposureSummary | None) -> dict[str, CheckedValue]:
     checks = summary.verdict.checks if summary is not None and summary.verdict is not None else ()
-    return {check.requirement: from_attributes(CheckedValue, check) for check in checks}
+    return {check.requirement: from_attributes(CheckedValue, check, is_wide=_is_wide(check)) for check in checks}
+
+
+def _is_wide(check: Check) -> bool:
+    if check.requirement != LimitedQuantity.IMAGE_QUALITY or check.judgement.is_miss:
+        return False
+    return bool(check.value and check.baseline and check.value > MAX_GOOD_FWHM_RATIO * check.baseline)
 
 
 def _compute_latency_s(live_exposure: LiveExposure) -> float | None:
@@ -190,9 +214,10 @@ def _compute_latency_s(live_exposure: LiveExposure) -> float | None:
 
 
 def _add_verdict_metrics(metrics: dict[str, Scalar], summary: ExposureSummary | None) -> dict[str, Scalar]:
-    """Add the metrics that only the verdict provides: the unsigned defocus, and the relative transparency."""
+    """Add the metrics that only the verdict provides: graded statistics, unsigned defocus, relative transparency."""
     if summary is None or summary.verdict is None:
         return metrics
+    metrics = {**summary.verdict.graded_statistics, **metrics}
     evidence = (item for cause in summary.verdict.causes if cause.kind is CauseKind.FOCUS for item in cause.evidence)
     offset_um = next((item.value for item in evidence if item.unit == "µm"), None)
     if offset_um is not None and metrics.get("star_focus_offset_um") is None:

@@ -1,11 +1,11 @@
 """The shift handover, a summary of what the next observer needs to know about a night, as JSON and above its log."""
 
-from datetime import UTC, datetime
 from functools import partial
 
 from fastapi import APIRouter, Response
 
-from rapid.board.control.store import AsyncControlStore
+from rapid.base.runtime.clock import utc_now
+from rapid.coordination.control.store import AsyncControlStore
 from rapid.display.api.routes import DayObs
 from rapid.display.live.archive import NightArchive
 from rapid.display.live.summaries import read_night_summaries
@@ -15,9 +15,7 @@ from rapid.reports.handover import MAX_EARLIER_NIGHTS, Handover, is_good_sky, li
 from rapid.reports.page import render_handover
 from rapid.stores.alerts.models import Alert
 from rapid.stores.alerts.store import AlertStore
-from rapid.stores.nightlog.models import LogEntry
-from rapid.stores.nightlog.night import name_entries, select_main_pipeline_summaries
-from rapid.stores.nightlog.store import NightLog
+from rapid.stores.nightlog.night import select_main_pipeline_summaries
 from rapid.stores.results.models import ExposureSummary
 
 
@@ -38,21 +36,6 @@ def handover_routes(archive: NightArchive, control_store: AsyncControlStore) -> 
             exposures = select_main_pipeline_summaries(await read_night_summaries(reader, night)) + exposures
         return list_unsolved(alerts, exposures)
 
-    async def read_earlier_notes(day_obs: int) -> list[LogEntry]:
-        """Return the notes since the last night that has observed the sky. A closed night has some too."""
-        first_night = 0
-        for first_night in [night.day_obs for night in await archive.nights() if night.day_obs < day_obs][
-            :MAX_EARLIER_NIGHTS
-        ]:
-            if any(summary.is_sky for summary in await read_night_summaries(reader, first_night)):
-                break
-
-        def read() -> list[LogEntry]:
-            notes = NightLog(engine).list_notes(camera.name, first_night=first_night, before=day_obs)
-            return name_entries(reader.results, notes)
-
-        return await reader.query_results(read)
-
     @router.get("/api/nights/{day_obs}/handover", summary="What the next observer needs to know")
     async def handover(day_obs: DayObs) -> Handover:
         """Return open alerts, exclusions, CCD selections, the last focus, the transparency and the observers' notes."""
@@ -60,7 +43,7 @@ def handover_routes(archive: NightArchive, control_store: AsyncControlStore) -> 
         earlier_alerts = await read_earlier_alerts(day_obs, select_main_pipeline_summaries(summaries))
 
         def read() -> Handover:
-            now = datetime.now(UTC)
+            now = utc_now()
             alerts = alert_store.of_night(camera, day_obs)
             if day_obs == reader.night.day_obs:  # An alert of an earlier night may still be firing.
                 alerts = [*alert_store.list_firing(camera.name, now=now), *(one for one in alerts if not one.is_open)]
@@ -74,8 +57,7 @@ def handover_routes(archive: NightArchive, control_store: AsyncControlStore) -> 
                 earlier_alerts=earlier_alerts,
             )
 
-        state = await reader.query_results(read)
-        return state.model_copy(update={"earlier_notes": await read_earlier_notes(day_obs)})
+        return await reader.query_results(read)
 
     async def read_next_ccd_selection() -> str:
         """Return the expression that selects which CCDs of the next exposure are processed first."""
@@ -96,7 +78,7 @@ def handover_routes(archive: NightArchive, control_store: AsyncControlStore) -> 
 
     @html_router.get("/handover")
     async def newest_handover_page() -> Response:
-        day_obs = reader.night.day_obs or camera.day_obs_at(datetime.now(UTC))
+        day_obs = reader.night.day_obs or camera.day_obs_at(utc_now())
         return await render_handover_page(day_obs, follows_newest_night=True)
 
     router.include_router(html_router)

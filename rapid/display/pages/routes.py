@@ -3,7 +3,7 @@
 import asyncio
 import json
 from collections.abc import Mapping
-from datetime import UTC, datetime
+from datetime import datetime
 from functools import lru_cache
 from pathlib import Path as FilePath
 from typing import Annotated, Any
@@ -15,7 +15,8 @@ from pydantic import BaseModel
 from starlette.responses import HTMLResponse, RedirectResponse, Response
 
 from payloads.analyses import analysis_names
-from rapid.board.requests.models import Combine, RequestPriority
+from rapid.base.runtime.clock import utc_now
+from rapid.coordination.requests.models import Combine, RequestPriority
 from rapid.definitions.calib_kinds import CALIB_KINDS
 from rapid.definitions.camera.store import load_camera, load_guesses
 from rapid.definitions.exposure.identifier_parsing import parse_day
@@ -50,7 +51,7 @@ _JINJA_ENVIRONMENT = Environment(
     lstrip_blocks=True,
 )
 _JINJA_ENVIRONMENT.globals["leap_seconds"] = lambda day_obs: leap_seconds(
-    datetime.strptime(f"{day_obs}+0000", "%Y%m%d%z") if day_obs else datetime.now(UTC)
+    datetime.strptime(f"{day_obs}+0000", "%Y%m%d%z") if day_obs else utc_now()
 )
 
 
@@ -270,7 +271,7 @@ def page_routes(archive: NightArchive) -> APIRouter:
         tiles = [(tile, format_tile_value(tile, metrics)) for tile in archive.camera_view.tiles[choose_tile_set(shown)]]
         template_data = {
             "row": row,
-            "headline": row.headline if row is not None else view.headline,
+            "headline": row.current.headline if row is not None else view.headline,
             "problem": view.problem,
             "n_guesses": n_guessed_camera_values,
             "tiles": tiles,
@@ -294,7 +295,7 @@ def page_routes(archive: NightArchive) -> APIRouter:
 
     @router.get("/report")
     async def newest_report() -> Response:
-        day_obs = archive.now().day_obs or archive.camera.day_obs_at(datetime.now(UTC))
+        day_obs = archive.now().day_obs or archive.camera.day_obs_at(utc_now())
         return RedirectResponse(f"{settings.base_path}/night/{day_obs}/report", status_code=307)
 
     @router.get("/night/{day_obs}")
@@ -368,10 +369,6 @@ def monitoring_page_routes(archive: NightArchive) -> APIRouter:
             "other_files": await _read_non_raw_files(archive),
         }
         return render("cluster", template_data=template_data)
-
-    @router.get("/system")
-    async def system(request: Request) -> Response:
-        return RedirectResponse(f"{settings.base_path}/cluster{_get_query_string(request)}", status_code=308)
 
     @router.get("/calibrations")
     async def calibrations() -> Response:

@@ -11,12 +11,12 @@ import structlog
 
 from rapid.base.runtime.backoff import backoff_delay, wait_for_event
 from rapid.base.runtime.outage import Outage
-from rapid.board.health.self_check import SelfCheck
+from rapid.coordination.health.self_check import SelfCheck
 from rapid.errors import ConfigurationError, StoreError
 from rapid.gather.settling.settler import Settler
 from rapid.job_queue.models import PROMPT
 from rapid.judging.dependencies import hash_settings
-from rapid.stores.results.due import NightKey, Stage
+from rapid.stores.results.due import NightKey, SettlingStage
 from rapid.stores.results.due_schema import DueWork
 from rapid.stores.results.models import ExposureSummary
 
@@ -58,9 +58,9 @@ class BackgroundSettler:
         self._unchecked: list[NightKey] = []
         self._next_check_s = math.inf
         self._is_readers_turn = False
-        self._cpu_s: defaultdict[Stage, float] = defaultdict(float)
-        self._n_failures: Counter[Stage] = Counter()
-        self._resting_until_s: dict[Stage, float] = {}
+        self._cpu_s: defaultdict[SettlingStage, float] = defaultdict(float)
+        self._n_failures: Counter[SettlingStage] = Counter()
+        self._resting_until_s: dict[SettlingStage, float] = {}
 
     async def run(self, stop: asyncio.Event) -> None:
         """Settle nights until ``stop`` is set. The next start, or another process, continues the work."""
@@ -105,7 +105,7 @@ class BackgroundSettler:
             self._rest(stage, has_succeeded=has_succeeded)
         return True
 
-    def _rest(self, stage: Stage, *, has_succeeded: bool) -> None:
+    def _rest(self, stage: SettlingStage, *, has_succeeded: bool) -> None:
         """Put off the next pass of a stage that has ended, and after new features also the check of all nights."""
         rest_s = REST_RATIO * self._cpu_s.pop(stage)
         if has_succeeded:
@@ -118,7 +118,7 @@ class BackgroundSettler:
         if has_succeeded and not stage.is_hindsight:
             self._next_check_s = time.monotonic() + QUIET_S
 
-    def _choose_stage(self) -> Stage | None:
+    def _choose_stage(self) -> SettlingStage | None:
         """Return the stage to work on: tonight's features, what a reader waits for, tonight's hindsight, the rest.
 
         Every second slice goes to the readers, so that they are served however fast exposures arrive.
@@ -135,7 +135,7 @@ class BackgroundSettler:
             ready = awaited
         tonight = store.find_newest_night(camera, PROMPT)
 
-        def rank(stage: Stage) -> tuple[int, ...]:
+        def rank(stage: SettlingStage) -> tuple[int, ...]:
             is_tonight = stage.night == tonight
             # Features depend on earlier nights, whereas readers want the newest hindsight first.
             order = stage.night.day_obs if stage.is_hindsight else -stage.night.day_obs

@@ -10,6 +10,7 @@ from pathlib import Path
 
 import structlog
 
+from payloads.verdict.features.depth import measure_depth_mmag
 from payloads.verdict.features.models import CATALOGUE_SYSTEM, ExposureSetup, Features
 from payloads.verdict.features.units import with_gain_of_camera
 from payloads.verdict.judge import is_judged_by_features
@@ -17,22 +18,22 @@ from payloads.verdict.requirements import load_requirements
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.arrival_stamp import ArrivalStamp
 from rapid.errors import ConfigurationError, RapidError, Retry
+from rapid.gather.settling.last_pass import LastPass
 from rapid.gather.settling.repair import repair_summary
 from rapid.gather.settling.summaries import SummaryReviser
 from rapid.gather.verdict import retry_verdict
-from rapid.judging.dependencies import Comparisons, hash_inputs, hash_other_nights, hash_settings
+from rapid.judging.dependencies import Comparisons, hash_other_nights, hash_settings
 from rapid.judging.hindsight import Hindsight
 from rapid.judging.verdicts import N_RECENT_REFERENCES, measure_features, revise_verdicts
 from rapid.reports.keepers import GradedNight, apply_grades
 from rapid.stores.nightlog.night import compact_summary
 from rapid.stores.products.store import ProductsStore
 from rapid.stores.results.deepest_exposures import DeepestExposures
-from rapid.stores.results.due import DueStore, NightKey, Stage
+from rapid.stores.results.due import DueStore, NightKey, SettlingStage
 from rapid.stores.results.due_schema import WHOLE_NIGHT, DueWork
-from rapid.stores.results.feature_schema import SeriesKey
+from rapid.stores.results.feature_schema import BaselineSeries
 from rapid.stores.results.features import FeatureStore, make_selector
 from rapid.stores.results.models import IMPORTED_PIPELINE, ExposureSummary
-from rapid.stores.results.night import iter_summaries
 from rapid.stores.results.recent_results import RecentResults
 from rapid.stores.results.settling_lease import SettlingLease
 from rapid.stores.results.store import ResultsStore
@@ -54,33 +55,38 @@ def store_hindsight(
     camera: Camera,
     requirements: Path | None,
     products: ProductsStore | None = None,
+    last_pass: LastPass | None = None,
 ) -> Steps:
     """Judge every exposure of a night against all others, and store the verdicts and the grades.
 
-    With ``products``, a verdict that has failed is first made again.
+    With ``products``, a verdict that has failed is first made again. With the ``last_pass`` over this night, only
+    the exposures are judged whose inputs have changed since.
     """
     store, limits = DueStore(results.engine), load_requirements(requirements)
-    marks = store.begin(Stage(night, is_hindsight=True), lease)
-    settings, inputs = hash_settings(camera, requirements), hash_inputs(results, [night])[night]
+    marks = store.begin(SettlingStage(night, is_hindsight=True), lease)
+    settings = hash_settings(camera, requirements)
     other_nights = hash_other_nights(store, [night])
+    last_pass = last_pass or LastPass(night)
     comparisons = Comparisons(results, limits).read(night)
 
     summaries = []
-    for summary in iter_summaries(results, night.camera, day_obs=night.day_obs, run=night.run):
+    for summary in last_pass.read_summaries(results):
         has_failed = summary.verdict is not None and summary.verdict.has_failed
         judged = (
-            retry_verdict(summary, results, products, requirements=requirements) if has_failed and products else None
+            retry_verdict(results.same_summary(summary) or summary, results, products, requirements=requirements)
+            if has_failed and products
+            else None
         )
-        summaries.append(compact_summary(judged or summary))
+        summaries.append(compact_summary(judged) if judged else summary)
         yield [judged] if judged else []
     revised = []
-    for revision in revise_verdicts(summaries, results, requirements=requirements):
+    for revision in revise_verdicts(summaries, results, requirements=requirements, memo=last_pass.memo):
         revised.append(revision)
         yield ()
     hindsight = Hindsight.collect(results, summaries, revised)
     yield ()
 
-    grades = GradedNight.encode(apply_grades(results, camera, night.day_obs, summaries, hindsight))
+    grades = GradedNight.encode(apply_grades(results, camera, night.day_obs, summaries, hindsight, memo=last_pass.memo))
     have_others_changed = other_nights != hash_other_nights(store, [night])
     is_outdated = have_others_changed and Comparisons(results, limits).have_changed(night, comparisons)
     if is_outdated or settings != hash_settings(camera, requirements):
@@ -90,7 +96,6 @@ def store_hindsight(
         marks,
         lease,
         settings=settings,
-        inputs=inputs,
         comparisons=comparisons,
         grades=grades.document,
         verdicts=hindsight.encode(),
@@ -116,7 +121,7 @@ class FeatureRenewal:
         self._limits = load_requirements(requirements)
         self._reviser = SummaryReviser(results, products, night, camera=camera, requirements=requirements)
         self._due = DueStore(results.engine)
-        self._stage = Stage(night, is_hindsight=False)
+        self._stage = SettlingStage(night, is_hindsight=False)
         self._marks = self._due.begin(self._stage, lease)
         self._is_newest = night == self._due.find_newest_night(night.camera, night.run)
 
@@ -131,7 +136,7 @@ class FeatureRenewal:
 
         camera, run, day_obs = self._night
         pipelines = {pipeline for pipeline, _ in self._open_features().list_systems(camera, day_obs, run=run)}
-        selectors = [make_selector(SeriesKey(camera, run, pipeline), day_obs) for pipeline in sorted(pipelines)]
+        selectors = [make_selector(BaselineSeries(camera, run, pipeline), day_obs) for pipeline in sorted(pipelines)]
 
         measured = [selector for selector in selectors if selector.pipeline != IMPORTED_PIPELINE]
         for selector in measured:
@@ -163,7 +168,7 @@ class FeatureRenewal:
         first = min((mark.resume_at for mark in self._marks if mark.work is not DueWork.BASELINES), default=None)
         if first is None:
             return
-        DeepestExposures(self._results.engine).notice(SeriesKey.of(selector), first)
+        DeepestExposures(self._results.engine).notice(BaselineSeries.of(selector), first)
         exposures = self._open_features().list_exposures(selector)
         for index, exposure in dropwhile(lambda entry: entry[1] < first, enumerate(exposures)):
             if saves_position and index and not index % N_EXPOSURES_PER_SAVE:
@@ -224,7 +229,7 @@ class FeatureRenewal:
         days = DeepestExposures(self._results.engine).list_served_nights(
             summary,
             versions[-1].setup,
-            n_stars=max(record.sources.n_star_like if record.sources else 0 for record in versions),
+            depth_mmag=max(map(measure_depth_mmag, versions)),
             ignored=store.observer_input(summary.camera).unfit,
         )
         work = DueWork.UNSEEN_VERDICTS if self._remeasured or self._revises_unseen else DueWork.FEATURES

@@ -10,7 +10,7 @@ from numpy.typing import NDArray
 
 from payloads.verdict.baselines import N_RECENT_NIGHTS
 from rapid.stores.results.due import DueStore, NightKey
-from rapid.stores.results.feature_schema import SeriesKey
+from rapid.stores.results.feature_schema import BaselineSeries
 from rapid.stores.results.features import FeatureStore, make_selector
 from rapid.stores.results.store import ResultsStore
 
@@ -41,7 +41,7 @@ def _find_days_of_same_fields(store: FeatureStore, camera: str, run: str, wanted
     """Return the nights to whose stars those of some nights are tied, or may be once the features are renewed."""
     if not (own := store.list_pointings(camera, run, wanted_days)):
         return set()
-    sample = store.get(make_selector(SeriesKey(camera, run, own[0].pipeline), own[0].day_obs, own[0].exposure))
+    sample = store.get(make_selector(BaselineSeries(camera, run, own[0].pipeline), own[0].day_obs, own[0].exposure))
     # Twice the tolerance covers the corners of the box in which references are searched.
     radius_deg = 2 * sample.setup.pointing_tolerance_deg if sample else 180.0
     min_cosine = math.cos(math.radians(radius_deg))

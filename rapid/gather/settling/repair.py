@@ -1,4 +1,4 @@
-"""Repair a summary from which a gather of version 0.6.0 or older has dropped results that were to be processed again.
+"""Repair a summary that lacks results because they were to be processed again.
 
 The detectors' results and the earlier versions are still stored, so no raw is needed. The summary keeps its version,
 because the job queue may still be counting them.

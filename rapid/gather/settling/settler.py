@@ -13,12 +13,13 @@ import structlog
 from payloads.verdict.requirements import load_requirements
 from rapid.definitions.camera.models import Camera
 from rapid.errors import LeaseLostError, RapidError, StoreError
+from rapid.gather.settling.last_pass import LastPass
 from rapid.gather.settling.night_pass import FeatureRenewal, Steps, store_hindsight
 from rapid.gather.settling.related_nights import find_related_nights
-from rapid.judging.dependencies import Comparisons, hash_inputs, hash_other_nights, hash_settings
+from rapid.judging.dependencies import Comparisons, hash_other_nights, hash_settings
 from rapid.stores.products.store import ProductsStore
 from rapid.stores.results.deepest_exposures import DeepestExposures
-from rapid.stores.results.due import DueStage, DueStore, NightKey, Stage
+from rapid.stores.results.due import DueStage, DueStore, NightKey, SettlingStage
 from rapid.stores.results.due_schema import DueWork
 from rapid.stores.results.models import ExposureSummary
 from rapid.stores.results.recent_results import RecentResults
@@ -57,9 +58,10 @@ class Settler:
         self._products = RecordingStore(products, results.engine)
         self._lease = SettlingLease(results.engine, camera.name)
         self._is_leader = False
+        self._last_pass: LastPass | None = None
         self.camera, self.requirements = camera, requirements
         self.store = DueStore(results.engine)
-        self.begun: dict[Stage, Steps] = {}
+        self.begun: dict[SettlingStage, Steps] = {}
         self.changed: list[ExposureSummary] = []
 
     def lead(self) -> bool:
@@ -82,13 +84,11 @@ class Settler:
                 self._lease.release()
 
     def mark_outdated(self, nights: Iterable[NightKey]) -> None:
-        """Mark the nights that have changed without a mark, or were settled with other settings than the leader's."""
+        """Mark the nights that have no hindsight, or were settled with other settings than the leader's."""
         settings = hash_settings(self.camera, self.requirements)
-        stamps = {night: self.store.read_stamp(night) for night in nights}
-        inputs = hash_inputs(self._results, stamps)
-        for night, stamp in stamps.items():
-            if stamp is None or stamp.inputs != inputs[night]:
-                if not self.store.is_due(night) and stamp == self.store.read_stamp(night):
+        for night in nights:
+            if (stamp := self.store.read_stamp(night)) is None:
+                if not self.store.is_due(night) and self.store.read_stamp(night) is None:
                     self.store.mark([night], DueWork.FEATURES)
             elif stamp.settings != settings and self.lead():
                 self.store.mark([night], DueWork.HINDSIGHT)
@@ -116,7 +116,7 @@ class Settler:
                 self.store.mark([night], DueWork.HINDSIGHT)
             compared_at[night] = others
 
-    def advance(self, stage: Stage, *, must_pause: Callable[[], bool] = lambda: False) -> bool:
+    def advance(self, stage: SettlingStage, *, must_pause: Callable[[], bool] = lambda: False) -> bool:
         """Work on a stage for at most `SLICE_S`, as the leader. Return False if it has failed, which is recorded.
 
         Raises
@@ -139,17 +139,25 @@ class Settler:
             return False
         return True
 
-    def _record_failure(self, stage: Stage, error: Exception) -> None:
+    def _record_failure(self, stage: SettlingStage, error: Exception) -> None:
         reason = error.message if isinstance(error, RapidError) else repr(error)
         self.store.set_error(stage, reason)
         is_unforeseen = not isinstance(error, RapidError)
         log.error("A night could not be settled", **stage.night._asdict(), error=reason, exc_info=is_unforeseen)
 
-    def _begin(self, stage: Stage) -> Steps:
+    def _begin(self, stage: SettlingStage) -> Steps:
         night, camera, requirements = stage.night, self.camera, self.requirements
         if stage.is_hindsight:
+            if self._last_pass is None or self._last_pass.night != night:
+                self._last_pass = LastPass(night)
             return store_hindsight(
-                night, self._results, self._lease, camera=camera, requirements=requirements, products=self._products
+                night,
+                self._results,
+                self._lease,
+                camera=camera,
+                requirements=requirements,
+                products=self._products,
+                last_pass=self._last_pass,
             )
         return FeatureRenewal(
             night, self._recent_results, self._products, self._lease, camera=camera, requirements=requirements
@@ -180,8 +188,8 @@ class Settler:
                 self.mark_compared([night for night in wanted if not self.store.is_due(night)])
                 return
 
-            features = [Stage(night, is_hindsight=False) for night in self._list_needed(nights, wanted)]
-            hindsights = [Stage(night, is_hindsight=True) for night in wanted]
+            features = [SettlingStage(night, is_hindsight=False) for night in self._list_needed(nights, wanted)]
+            hindsights = [SettlingStage(night, is_hindsight=True) for night in wanted]
             yield from self._finish(features, later=hindsights, waits=waits)
             self.mark_compared(wanted)
             yield from self._finish(hindsights, later=[], waits=waits)
@@ -190,7 +198,7 @@ class Settler:
 
     def _list_needed(self, nights: Sequence[NightKey], wanted: Sequence[NightKey]) -> Sequence[NightKey]:
         """Return the nights whose first stage must come before the hindsight of the wanted ones, oldest first."""
-        others = {Stage(night, is_hindsight=False) for night in set(nights).difference(wanted)}
+        others = {SettlingStage(night, is_hindsight=False) for night in set(nights).difference(wanted)}
         if others.isdisjoint(marks.stage for marks in self.store.list_due(self.camera.name)):
             return nights  # Only those will be due that the wanted nights serve as references.
         try:
@@ -198,7 +206,9 @@ class Settler:
         except DamagedPageError:  # That night will fail in its own pass.
             return nights
 
-    def _finish(self, stages: list[Stage], *, later: list[Stage], waits: bool) -> Generator[int, None, None]:
+    def _finish(
+        self, stages: list[SettlingStage], *, later: list[SettlingStage], waits: bool
+    ) -> Generator[int, None, None]:
         """See each stage through the marks that it has when its turn comes, or until it fails."""
         due = self.store.list_due(self.camera.name)
         for index, stage in enumerate(stages):
@@ -212,7 +222,7 @@ class Settler:
                 if has_failed:
                     break
 
-    def _advance_or_wait(self, stage: Stage, found: Collection[DueStage]) -> bool:
+    def _advance_or_wait(self, stage: SettlingStage, found: Collection[DueStage]) -> bool:
         if self.lead():
             self.changed.clear()
             return self.advance(stage)
@@ -225,7 +235,7 @@ class Settler:
         return True
 
 
-def _count_stages(stages: Iterable[Stage], due: Collection[DueStage]) -> int:
+def _count_stages(stages: Iterable[SettlingStage], due: Collection[DueStage]) -> int:
     """Return how many of some stages are due, or will be."""
-    expected = {marks.stage for marks in due} | {Stage(marks.stage.night, is_hindsight=True) for marks in due}
+    expected = {marks.stage for marks in due} | {SettlingStage(marks.stage.night, is_hindsight=True) for marks in due}
     return len(expected.intersection(stages))

@@ -11,7 +11,7 @@ from rapid.base.runtime.lru_cache import LruCache
 from rapid.base.runtime.mappings import select_keys
 from rapid.base.text.plain_text import one_line
 from rapid.base.text.plurals import pluralize
-from rapid.board.next_visit.models import NextVisit
+from rapid.coordination.next_visit.models import NextVisit
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.detector_files import split_uri
 from rapid.definitions.exposure.ids import exposure_id_to_day_obs, exposure_id_to_seq_num

@@ -7,11 +7,12 @@ import asyncio
 import contextlib
 import time
 from collections.abc import Awaitable, Callable, Coroutine, Mapping, Sequence
-from datetime import UTC, datetime, timedelta
+from datetime import datetime, timedelta
 from functools import partial
 from typing import Any
 
 from rapid.alerts.rules import AlertRule
+from rapid.base.runtime.clock import utc_now
 from rapid.base.runtime.threads import in_thread
 from rapid.definitions.pipeline.models import is_met
 from rapid.definitions.telemetry import SeriesStatistic, describe_mixed_sensors
@@ -99,14 +100,14 @@ class ExternalValueReader:
     def _list_sensors(self, series: SeriesStatistic) -> dict[str, list[str]]:
         from rapid.outside.telemetry.influx import open_telemetry  # deferred, because it loads numpy
 
-        now = datetime.now(UTC)
+        now = utc_now()
         span = timedelta(seconds=max(series.last_s, SENSOR_CHECK_INTERVAL_S))
         return open_telemetry(self._telemetry_config).list_sensors(series, now - span, now)
 
     def _query(self, series: SeriesStatistic) -> Scalar:
         from rapid.outside.telemetry.influx import open_telemetry  # deferred, because it loads numpy
 
-        return open_telemetry(self._telemetry_config).statistics(series, [datetime.now(UTC)])[0]
+        return open_telemetry(self._telemetry_config).statistics(series, [utc_now()])[0]
 
     async def _consume_kafka(self) -> None:
         reason = "no Kafka broker is configured: set RAPID_KAFKA"
@@ -124,7 +125,7 @@ class ExternalValueReader:
         await asyncio.Event().wait()
 
     async def _read_record(self, decoder: ValueDecoder, record: KafkaMessage) -> RecordOutcome:
-        if record.at_ms is not None and datetime.now(UTC).timestamp() - record.at_ms / 1000 > MAX_RECORD_AGE_S:
+        if record.at_ms is not None and utc_now().timestamp() - record.at_ms / 1000 > MAX_RECORD_AGE_S:
             return RecordOutcome.IGNORED
         topic_rules = [
             (rule, kafka_field) for rule, kafka_field in self._kafka_rules if kafka_field.topic == record.topic

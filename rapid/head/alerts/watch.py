@@ -7,7 +7,7 @@ import math
 import time
 from collections.abc import Iterable, Sequence
 from dataclasses import replace
-from datetime import UTC, datetime, timedelta
+from datetime import datetime, timedelta
 from typing import Any
 
 import structlog
@@ -15,18 +15,20 @@ import structlog
 from rapid.alerts.exposures import AlertExposure, has_no_results, read_history
 from rapid.alerts.monitor import AlertMonitor
 from rapid.alerts.rules import AlertRule, SystemValue
-from rapid.base.runtime.progress import Progress, Stage
+from rapid.base.runtime.clock import utc_now
+from rapid.base.runtime.progress import Stage, StageProgress
 from rapid.base.runtime.tasks import run_until_first_ends
 from rapid.base.text.plain_text import one_line
-from rapid.board.health.findings import LASTING_S, FindingKind
-from rapid.board.health.reader import Health, HealthReader
-from rapid.board.health.system_values import measure_findings
-from rapid.board.next_visit.schedule import N_ANNOUNCED_VISITS, make_schedule
-from rapid.board.next_visit.store import get_announced
-from rapid.board.requests.errors import QueueFullError
-from rapid.board.requests.models import PROMPT, SERIES_CONFIG_KEY, RequestSpec
-from rapid.board.requests.store import AsyncRequestQueue
+from rapid.coordination.health.findings import LASTING_S, FindingKind
+from rapid.coordination.health.reader import HealthReader, HealthReading
+from rapid.coordination.health.system_values import measure_findings
+from rapid.coordination.next_visit.schedule import N_ANNOUNCED_VISITS, make_schedule
+from rapid.coordination.next_visit.store import get_announced
+from rapid.coordination.requests.errors import QueueFullError
+from rapid.coordination.requests.models import PROMPT, SERIES_CONFIG_KEY, RequestSpec
+from rapid.coordination.requests.store import AsyncRequestQueue
 from rapid.definitions.exposure.detector_files import extract_file_name
+from rapid.definitions.exposure.times import as_utc
 from rapid.definitions.telemetry import SeriesName
 from rapid.errors import ChangedAmplifiersError, RapidError, RefusedError, StoreError
 from rapid.head.alerts.arrivals import (
@@ -38,6 +40,7 @@ from rapid.head.alerts.arrivals import (
 )
 from rapid.head.alerts.external_values import ExternalValueReader
 from rapid.head.alerts.settings import AlertSettings
+from rapid.head.alerts.skipped_files import N_REMEMBERED_REASONS, SkippedFiles
 from rapid.head.alerts.system_values import (
     MAX_ALARM_AGE,
     measure_absent_kinds,
@@ -56,7 +59,7 @@ from rapid.job_queue.models import BatchKey, Event, EventKind
 from rapid.stores.alerts.models import Alert, AlertCondition, Reading
 from rapid.stores.alerts.night_state import NIGHT_STATE, NightStateStore
 from rapid.stores.alerts.store import RESEND_WINDOW, AlertStore
-from rapid.stores.results.models import ExposureSummary
+from rapid.stores.results.models import MAX_REASON_LENGTH, ExposureSummary
 from rapid.stores.retention.space import DiskForecast
 
 log = structlog.get_logger()
@@ -94,7 +97,7 @@ class AlertService(LeaderService):
         self._night_states = NightStateStore(context.results.engine)
         self._settings = settings
         self._recent_exposures = context.exposures
-        self._monitor = AlertMonitor(context.camera, settings.rules, now=datetime.now(UTC))
+        self._monitor = AlertMonitor(context.camera, settings.rules, now=utc_now())
         self._missing_exposure_finder = MissingExposureFinder(
             context.camera, context.results, self._recent_exposures, missing_after_s=settings.missing_after_s
         )
@@ -104,12 +107,13 @@ class AlertService(LeaderService):
             context.camera.name, settings.rules, self._add_value, telemetry=settings.telemetry, kafka=settings.kafka
         )
         self._arrivals = ArrivalTracker()
-        self._refused_raws = Progress(Stage.ADMISSION, silence_s=math.inf)
+        self._refused_raws = StageProgress(Stage.ADMISSION, silence_s=math.inf)
         """New raws that get no job, because their camera's definition no longer holds."""
-        self._failures = Progress(Stage.ALERTS, silence_s=MAX_FAILURE_GAP_S)
-        self._evaluations = Progress(Stage.LEADING)
+        self._failures = StageProgress(Stage.ALERTS, silence_s=MAX_FAILURE_GAP_S)
+        self._evaluations = StageProgress(Stage.LEADING)
         """A head that hangs here cannot raise an alert, so the publisher does."""
         self._n_unreadable = 0
+        self._skipped_files = SkippedFiles()
         self._arrivals_known_s = 0.0
         self._worker_start_deadline_s = time.monotonic() + settings.worker_start_timeout_s
         self._stored_conditions: list[AlertCondition] | None = None
@@ -143,11 +147,12 @@ class AlertService(LeaderService):
                 self._evaluations.clear()
 
     async def _restore(self) -> None:
-        now, rules = datetime.now(UTC), self._settings.rules
+        now, rules = utc_now(), self._settings.rules
         since = now - max(RESEND_WINDOW, timedelta(seconds=max((rule.cooldown_s for rule in rules), default=0.0)))
         alerts = await asyncio.to_thread(self._alert_store.latest, self._camera.name, since=since)
         history = await asyncio.to_thread(self._read_history)
         self._monitor = AlertMonitor(self._camera, rules, now=now, alerts=alerts, history=history)
+        self._skipped_files = await asyncio.to_thread(self._recall_skipped_files, history)
         self._stored_conditions = None
         self._severities = _get_severities(alert.problem for alert in alerts if alert.is_open)
         await self._read_night_state()
@@ -169,6 +174,14 @@ class AlertService(LeaderService):
             self._mark_if_archival(exposure)
             for exposure in (*read_history(self._results, self._camera.name), *last_gathered)
         ]
+
+    def _recall_skipped_files(self, history: Iterable[AlertExposure]) -> SkippedFiles:
+        measured_at = max((exposure.summarised_at for exposure in history if exposure.is_current), default=None)
+        if measured_at is None:
+            return SkippedFiles()
+        records = self._results.quarantined(self._camera.name, limit=N_REMEMBERED_REASONS)
+        reasons = (record.reason for record in records if as_utc(record.quarantined_at) < measured_at)
+        return SkippedFiles(measured_at, reasons)
 
     def _mark_if_archival(self, exposure: AlertExposure) -> AlertExposure:
         """Return the exposure, marked as not current if it is archival data. Without a stamp, its header decides."""
@@ -197,13 +210,15 @@ class AlertService(LeaderService):
         if self._arrivals.is_foreign(summary.exposure) and has_no_results(summary):
             return
         exposure = self._mark_if_archival(AlertExposure.from_summary(summary))
-        self._monitor.add_exposure(exposure, now=datetime.now(UTC))
+        self._monitor.add_exposure(exposure, now=utc_now())
         await self._evaluate()
         await self._resume_night_if_observing()
         self._monitor.update_readings()
         if summary.n_finished:
             self._errors_by_exposure.clear()
             self._set_system_value(SystemValue.N_FAILED_EXPOSURES, 0)
+            if exposure.is_current:
+                self._set_skipped(self._skipped_files.add_exposure(utc_now()))
         elif (
             has_no_results(summary)
             and exposure.is_current
@@ -221,34 +236,54 @@ class AlertService(LeaderService):
             if event.kind is EventKind.RAW_QUARANTINED:
                 code, reason, uri = (event.data.get(name) for name in ("code", "reason", "uri"))
                 if await self._count_unreadable(code, reason, uri):
-                    self._arrivals.add_damaged_file(datetime.now(UTC))
+                    self._arrivals.add_damaged_file(utc_now())
+                elif is_foreign_file_error(code):
+                    await self._count_skipped(code, reason, uri)
             if not event.batch_id or not event.batch_id.startswith(f"{PROMPT}."):
                 continue
             key, code = BatchKey.parse(event.batch_id), event.data.get("code")
             if event.kind is EventKind.JOB_FAILED and is_foreign_file_error(code):
-                self._arrivals.add_foreign_exposure(key.exposure_id, datetime.now(UTC))
+                if not self._arrivals.is_foreign(key.exposure_id):
+                    await self._count_skipped(code, event.data.get("message"), self._find_uri(key.exposure_id))
+                self._arrivals.add_foreign_exposure(key.exposure_id, utc_now())
             elif event.kind is EventKind.JOB_FAILED:
                 self._errors_by_exposure[key.exposure_id] = str(event.data.get("message") or code)[:160]
-                arriving_exposure = self._recent_exposures.find(key.exposure_id)
-                raw = arriving_exposure.main_raw if arriving_exposure else None
-                await self._count_unreadable(code or "failed", event.data.get("message"), raw and raw.uri)
+                await self._count_unreadable(
+                    code or "failed", event.data.get("message"), self._find_uri(key.exposure_id)
+                )
             elif event.kind is EventKind.JOB_FINISHED and self._n_unreadable:
                 self._set_unreadable(0, "")
             elif event.kind is EventKind.EXPOSURE_POSTED and self._monitor.recent.is_new(key.exposure_id):
                 arriving_exposure = self._recent_exposures.find(key.exposure_id)
                 if arriving_exposure and arriving_exposure.stamp and not arriving_exposure.stamp.is_archival:
-                    self._arrivals.add_exposure(datetime.now(UTC))
+                    self._arrivals.add_exposure(utc_now())
                     self._refused_raws.clear()
             elif event.kind in {EventKind.SUMMARY_READY, EventKind.PRODUCTS_ADDED}:
                 changed[key] = None
         return list(changed)
 
+    def _find_uri(self, exposure_id: int) -> str | None:
+        """Return the URI of a raw of a recent exposure."""
+        exposure = self._recent_exposures.find(exposure_id)
+        return exposure.main_raw.uri if exposure and exposure.main_raw else None
+
+    async def _is_new_file(self, uri: object) -> bool:
+        written_at = await asyncio.to_thread(read_modification_time, str(uri)) if uri else None
+        return not self._is_archival(written_at, now=utc_now())
+
+    async def _count_skipped(self, code: object, reason: object, uri: object) -> None:
+        """Count an intact file that does not fit the camera, if it is new."""
+        if await self._is_new_file(uri):
+            reason = one_line(str(reason or code))[:MAX_REASON_LENGTH]
+            self._set_skipped(self._skipped_files.add_file(str(code), reason, utc_now()))
+
+    def _set_skipped(self, reading: Reading | None) -> None:
+        if reading is not None:
+            self._monitor.engine.set_system_value(SystemValue.N_SKIPPED_FILES, {"": reading})
+
     async def _count_unreadable(self, code: object, reason: object, uri: object) -> bool:
         """Count a file if it is damaged and new, and return whether it is."""
-        if not is_damaged_file_error(code):
-            return False
-        written_at = await asyncio.to_thread(read_modification_time, str(uri)) if uri else None
-        if self._is_archival(written_at, now=datetime.now(UTC)):
+        if not (is_damaged_file_error(code) and await self._is_new_file(uri)):
             return False
         if uri and len(self._camera.detectors) == 1:
             reason = f"{one_line(extract_file_name(str(uri)))}: {reason}"
@@ -272,14 +307,14 @@ class AlertService(LeaderService):
         if resumed_state := self._monitor.find_resumption():
             self._monitor.set_night(resumed_state)
             await asyncio.to_thread(self._night_states.put, self._camera.name, resumed_state)
-            await self._job_queue.publish(EventKind.LOG_CHANGED, data=resumed_state.to_event())
+            await self._job_queue.publish(EventKind.ALERT_CHANGED, data=resumed_state.to_event())
 
     # System values and external values
 
     def _set_system_value(
         self, name: SystemValue, value: int | str, detail: str = "", *, exposure_id: int | None = None
     ) -> None:
-        reading = Reading(at=datetime.now(UTC), value=value, detail=detail, exposure_id=exposure_id)
+        reading = Reading(at=utc_now(), value=value, detail=detail, exposure_id=exposure_id)
         self._monitor.engine.set_system_value(name, {"": reading})
 
     async def _measure_system(self) -> None:
@@ -294,7 +329,7 @@ class AlertService(LeaderService):
         started_ms, can_query_config = await self._job_queue.now_ms(), True
         while True:
             self._evaluations.advance()
-            now, health = datetime.now(UTC), await reader.read()
+            now, health = utc_now(), await reader.read()
             if (work := health.state) is None:
                 # The publisher reports that Redis fails. Whatever has waited for it needs a moment to go on.
                 self._arrivals_known_s = time.monotonic() + self._settings.startup_grace_s
@@ -321,7 +356,7 @@ class AlertService(LeaderService):
             await self._evaluate()
             await asyncio.sleep(self._settings.measure_interval_s)
 
-    def _measure_work(self, health: Health, n_workers: int, now: datetime) -> bool:
+    def _measure_work(self, health: HealthReading, n_workers: int, now: datetime) -> bool:
         """Pass the findings to the rules, and return whether new raws may be held up on our side."""
         for name, readings in measure_findings(health, now).items():
             if name is not SystemValue.N_SYSTEM_FAULTS:  # The publisher sends that alert, which needs no store.
@@ -373,7 +408,7 @@ class AlertService(LeaderService):
     async def _measure_disks(self) -> None:
         """Measure the disks in a separate task, because a hanging network disk must not block the other alerts."""
         while True:
-            disks = await asyncio.to_thread(read_free_disk_space, self._settings.folders, datetime.now(UTC))
+            disks = await asyncio.to_thread(read_free_disk_space, self._settings.folders, utc_now())
             self._monitor.engine.set_system_value(SystemValue.DISK_FREE_PERCENT, disks)
             await asyncio.sleep(self._settings.measure_interval_s)
 
@@ -382,7 +417,7 @@ class AlertService(LeaderService):
         await asyncio.sleep(self._settings.startup_grace_s)
         forecasts: Sequence[DiskForecast] = ()
         for n_measurements in itertools.count():
-            now, memory = datetime.now(UTC), None
+            now, memory = utc_now(), None
             if not n_measurements % N_MEASUREMENTS_PER_FORECAST:
                 with contextlib.suppress(RapidError, OSError):  # An unavailable store is reported separately.
                     forecasts = await asyncio.to_thread(self._settings.forecast_space, now)
@@ -392,7 +427,7 @@ class AlertService(LeaderService):
             await asyncio.sleep(self._settings.measure_interval_s)
 
     async def _add_value(self, rule: AlertRule, value: Any) -> None:
-        self._monitor.engine.add_value(rule, value, at=datetime.now(UTC))
+        self._monitor.engine.add_value(rule, value, at=utc_now())
         await self._evaluate(only_urgent=True)
 
     # Alerts
@@ -404,7 +439,7 @@ class AlertService(LeaderService):
         state. This is for Kafka values, which may arrive at a high rate.
         """
         async with self._store_lock:
-            now = datetime.now(UTC)
+            now = utc_now()
             conditions = self._monitor.decide(now)
             old_severities, new_severities = self._severities, _get_severities(conditions)
             if conditions == self._stored_conditions or (only_urgent and old_severities == new_severities):
@@ -425,7 +460,7 @@ class AlertService(LeaderService):
                 if is_transition:
                     log.warning("alert", **data)
                 await self._start_analysis(alert)
-                await self._job_queue.publish(EventKind.LOG_CHANGED, data=data)
+                await self._job_queue.publish(EventKind.ALERT_CHANGED, data=data)
 
     async def _start_analysis(self, alert: Alert) -> None:
         """Submit the analysis request that an alert's rule asks for, unless it was already submitted."""

@@ -4,16 +4,16 @@ import asyncio
 import math
 import time
 from collections.abc import Iterable
-from datetime import UTC, datetime
 
 import structlog
 
+from rapid.base.runtime.clock import utc_now
 from rapid.base.runtime.mappings import drop_keys
-from rapid.board.requests.models import PROMPT
+from rapid.coordination.requests.models import PROMPT
 from rapid.definitions.exposure.ids import exposure_id_to_day_obs
 from rapid.head.calibs.decide import SEQUENCE_TYPES, CalibSequence, choose_builds
 from rapid.head.calibs.late_calibs import ACTIVE_STATES, MAX_NIGHTS, LateCalibReprocessor, select_earlier_nights
-from rapid.head.calibs.outdated_masters import CalibrationNight, OutdatedMasters
+from rapid.head.calibs.outdated_masters import NightSequences, OutdatedMasters
 from rapid.head.calibs.planner import INPUTS_KEY, BuildNeed, BuildPlanner, make_build_key
 from rapid.head.services.protocol import LeaderContext, LeaderService, ServiceSettings
 from rapid.job_queue.commands import MAX_RECENT
@@ -130,7 +130,7 @@ class CalibBuilder(LeaderService):
         states = {key: state for key in incomplete_keys if (state := await self._job_queue.state(key)) is not None}
         awaited_keys = {key for key, state in states.items() if expects_more_results(state, status)}
         timed_out_exposures = {key.exposure_id for key in states.keys() - awaited_keys}
-        now = datetime.now(UTC)
+        now = utc_now()
         sequences = await asyncio.to_thread(
             self._planner.find_sequences, summaries, now=now, timed_out_exposures=timed_out_exposures
         )
@@ -150,7 +150,7 @@ class CalibBuilder(LeaderService):
         # Masters are withdrawn before any build can use them. The check is then repeated, because more may be due.
         finished = [sequence for sequence in sequences if is_finished_by_build.get(sequence.key)]
         is_settled = len(finished) == len(sequences) and not exposures_without_summary
-        night = CalibrationNight(day_obs, summaries, sequences, finished, is_settled=is_settled)
+        night = NightSequences(day_obs, summaries, sequences, finished, is_settled=is_settled)
         if await asyncio.to_thread(self._outdated_masters.withdraw, night):
             await self._check_users_of_lost_calibs()
             self._next_check_s[day_obs] = 0.0
@@ -255,9 +255,7 @@ def find_exposures_without_summary(
 
 async def apply_exclusion_rules(results: ResultsStore, camera: str, exposure_ids: tuple[int, ...]) -> None:
     """Before a build, apply the site's rules that exclude calibration exposures with bad metrics."""
-    exclusions = await asyncio.to_thread(
-        lambda: RuleStore(results.engine).apply(camera, exposure_ids, now=datetime.now(UTC))
-    )
+    exclusions = await asyncio.to_thread(lambda: RuleStore(results.engine).apply(camera, exposure_ids, now=utc_now()))
     for exclusion in exclusions:
         log.warning("excluded from builds", what=exclusion.name, reason=exclusion.description)
 

@@ -11,7 +11,7 @@ from collections.abc import Iterable, Sequence
 import structlog
 
 from rapid.base.runtime.lru_cache import LruCache
-from rapid.board.requests.models import PROMPT
+from rapid.coordination.requests.models import PROMPT
 from rapid.definitions.calib_admission import COMPARED_KINDS
 from rapid.definitions.exposure.ids import exposure_id_to_day_obs
 from rapid.definitions.exposure.models import is_on_sky

@@ -5,11 +5,11 @@ The evidence is in the stored results, so a raw that was only deleted or archive
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
-from datetime import UTC, datetime
 from functools import cached_property
 
 import structlog
 
+from rapid.base.runtime.clock import utc_now
 from rapid.base.text.people import name_person
 from rapid.definitions.calib_admission import COMPARED_KINDS
 from rapid.definitions.calib_kinds import calib_kind
@@ -29,7 +29,7 @@ log = structlog.get_logger()
 
 
 @dataclass(frozen=True)
-class CalibrationNight:
+class NightSequences:
     """The exposures of a night and its calibration sequences.
 
     Attributes
@@ -69,7 +69,7 @@ class OutdatedMasters:
         self._results = results
         self._camera = camera
 
-    def withdraw(self, night: CalibrationNight) -> bool:
+    def withdraw(self, night: NightSequences) -> bool:
         """Withdraw the outdated masters of a night, and return whether there were any."""
         changes = EnqueuedRawStore(self._results.engine).list_changes(self._camera.name, night.day_obs)
         if self._camera.has_calibration_groups and not changes:
@@ -115,14 +115,14 @@ class OutdatedMasters:
         night_log = NightLog(self._results.engine)
         entries = night_log.entries(self._camera.name, day_obs=day_obs, history=True) if notes else []
         for text in set(notes.values()) - {entry.text for entry in entries}:
-            night_log.write(self._camera.name, day_obs, author=SYSTEM_AUTHOR, now=datetime.now(UTC), text=text)
+            night_log.write(self._camera.name, day_obs, author=SYSTEM_AUTHOR, now=utc_now(), text=text)
 
 
 def _is_automatic(record: CalibRecord) -> bool:
     return record.is_sound and not record.is_trusted
 
 
-def _explain_loss(record: CalibRecord, night: CalibrationNight, revised: set[int]) -> str | None:
+def _explain_loss(record: CalibRecord, night: NightSequences, revised: set[int]) -> str | None:
     """Return a sentence if no series has the inputs of a master any more."""
     unfit = {exposure_id for exposure_id in revised if not _still_fits(record, night.exposures.get(exposure_id))}
     fitting = set(record.inputs) - unfit
@@ -133,7 +133,7 @@ def _explain_loss(record: CalibRecord, night: CalibrationNight, revised: set[int
     if unfit:
         return "The headers of its exposures were corrected."
 
-    # Requests and earlier releases choose their inputs by other rules.
+    # Other builds, such as those of requests, choose their inputs by other rules.
     is_from_series = record.kind in COMPARED_KINDS and record.input_revisions is not None and not record.is_requested
     if is_from_series and night.is_settled and fitting <= night.exposures.keys():
         return "No series has its exposures any more."
@@ -152,7 +152,7 @@ def _still_fits(record: CalibRecord, exposure: ExposureSummary | None) -> bool:
     )
 
 
-def _find_successor(record: CalibRecord, night: CalibrationNight, current: list[CalibRecord]) -> CalibRecord | None:
+def _find_successor(record: CalibRecord, night: NightSequences, current: list[CalibRecord]) -> CalibRecord | None:
     """Return the master that has been built from the present series of another one."""
     builds = {sequence.key for sequence in night.finished if not set(record.inputs).isdisjoint(sequence.exposure_ids)}
     alike = (other for other in current if (other.kind, other.detector) == (record.kind, record.detector))

@@ -94,7 +94,7 @@ class BuildPlanner:
         return BuildNeed(sequence, find_late_calibs(self.results, self.camera, make_build_key(sequence)))
 
     def read_control(self, build: ExposureSummary) -> Mapping[str, Any]:
-        """Return the ``control`` of a stored build. For one of an earlier release, its results name the inputs."""
+        """Return the ``control`` of a stored build. If none is stored, its results name the inputs."""
         if INPUTS_KEY in build.control:
             return build.control
         inputs = {exposure_id for result in self.results.results_of(build) for exposure_id in result.provenance.inputs}

@@ -14,14 +14,15 @@ from pkgutil import resolve_name
 
 import structlog
 
-from rapid.board.control.store import AsyncControlStore
-from rapid.board.requests.checks import check_run, check_spec
-from rapid.board.requests.commands import PUSHED_ANSWER_TTL_MS, REDIS_RETENTION_MS, InboxEntry
-from rapid.board.requests.errors import QueueFullError, to_request_fault
-from rapid.board.requests.models import RequestFault, RequestRecord, RequestSpec, RequestState
-from rapid.board.requests.pushed import ACTIVE_OPTICS_LIST, PushedList, answer_key, list_spellings, read_pushed
-from rapid.board.requests.reading import MAX_BYTES, read_request
+from rapid.coordination.control.store import AsyncControlStore
+from rapid.coordination.requests.checks import check_run, check_spec
+from rapid.coordination.requests.commands import PUSHED_ANSWER_TTL_MS, REDIS_RETENTION_MS, InboxEntry
+from rapid.coordination.requests.errors import QueueFullError, to_request_fault
+from rapid.coordination.requests.models import RequestFault, RequestRecord, RequestSpec, RequestState
+from rapid.coordination.requests.pushed import ACTIVE_OPTICS_LIST, PushedList, answer_key, list_spellings, read_pushed
+from rapid.coordination.requests.reading import MAX_BYTES, read_json, read_spec
 from rapid.errors import BadRequestError, RapidError, RefusedError, StoreError
+from rapid.head.requests.exposure_names import list_names, replace_names
 from rapid.head.requests.open_requests import ANSWER_KEY_FIELD, OpenRequests
 from rapid.head.requests.request_context import RequestContext, require_spec
 from rapid.head.requests.request_handler import RequestHandler
@@ -203,7 +204,7 @@ class RequestIntake:
                     spec = spec.model_copy(update={"pipeline": chosen})
             else:
                 draft_record = draft_record.model_copy(update={"outside": entry.outside})
-                spec = read_request(entry.fields.get("request", b""))
+                spec = await self._read_spec(entry.fields.get("request", b""))
             draft_record = draft_record.model_copy(update={"spec": spec})
             if await self._is_duplicate(entry, spec, now_ms):
                 return
@@ -216,6 +217,14 @@ class RequestIntake:
             log.exception("request cannot be accepted", request_id=entry.entry_id)
             fault = RequestFault(code="internal_error", message=f"{type(error).__name__}: {error}"[:1000])
             await self._refuse(draft_record, fault)
+
+    async def _read_spec(self, text: bytes) -> RequestSpec:
+        document = read_json(text)
+        if list_names(document):
+            document = await asyncio.to_thread(
+                replace_names, document, self._context.results, self._context.camera.name
+            )
+        return read_spec(document)
 
     async def _refuse(self, draft_record: RequestRecord, fault: RequestFault) -> None:
         log.warning("request refused", request_id=draft_record.request_id, code=fault.code, reason=fault.message)

@@ -1,11 +1,11 @@
 """Fulfil requests for an analysis of a time span. Each runs in its own process, so that it cannot harm the head."""
 
 import asyncio
-from datetime import UTC, datetime
 
+from rapid.base.runtime.clock import utc_now
 from rapid.base.runtime.line_process import ChildProcessFailedError, LineProcess
-from rapid.board.requests.answers import RequestAnswer
-from rapid.board.requests.models import RequestFault, RequestState
+from rapid.coordination.requests.answers import RequestAnswer
+from rapid.coordination.requests.models import RequestFault, RequestState
 from rapid.errors import BadRequestError
 from rapid.head.requests.analysis_messages import FAILURE_CODE, OUTCOME_ADAPTER, AnalysisTask
 from rapid.head.requests.request_handler import RequestHandler
@@ -29,7 +29,7 @@ class AnalysisRequestHandler(RequestHandler):
         )
 
     def _seconds_until_span_end(self) -> float:
-        return (self._make_task().time[1] - datetime.now(UTC)).total_seconds()
+        return (self._make_task().time[1] - utc_now()).total_seconds()
 
     async def find_exposures(self, now_ms: int) -> None:  # noqa: ARG002 - telemetry does not follow a replay's clock
         """Refuse a time span that ends after the request's deadline."""

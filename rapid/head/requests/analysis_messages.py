@@ -5,8 +5,8 @@ from typing import Any
 
 from pydantic import Field, TypeAdapter
 
-from rapid.board.requests.answers import AnalysisAnswer
-from rapid.board.requests.models import RequestFault
+from rapid.coordination.requests.answers import AnalysisAnswer
+from rapid.coordination.requests.models import RequestFault
 from rapid.documents import FrozenModel
 
 FAILURE_CODE = "analysis_failed"

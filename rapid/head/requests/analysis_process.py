@@ -20,12 +20,12 @@ from payloads.analyses import Report, load_analysis
 from payloads.figures import encode_figure
 from payloads.mount.metrics import AxisSamples, HexapodSamples
 from rapid.base.runtime.line_process import serve_lines
+from rapid.base.text.error_wording import describe_error
 from rapid.base.text.known_names import suggest_names
 from rapid.base.text.plain_text import format_error_message, spreadsheet_safe_cell
-from rapid.base.text.validation_errors import describe_error
-from rapid.board.requests.answers import AnalysisAnswer
-from rapid.board.requests.errors import to_request_fault
-from rapid.board.requests.models import SERIES_CONFIG_KEY, RequestFault
+from rapid.coordination.requests.answers import AnalysisAnswer
+from rapid.coordination.requests.errors import to_request_fault
+from rapid.coordination.requests.models import SERIES_CONFIG_KEY, RequestFault
 from rapid.definitions.exposure.times import day_obs_at, tai_to_utc
 from rapid.definitions.metric_values import convert_metrics
 from rapid.definitions.telemetry import SeriesName, describe_mixed_sensors

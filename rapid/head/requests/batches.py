@@ -1,15 +1,18 @@
 """The batches for which a request waits, and the part of its answer that they give for each exposure."""
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Collection, Iterable, Mapping
 from dataclasses import dataclass, field
 from enum import StrEnum
 
-from rapid.board.requests.answers import ExposureAnswer
+from rapid.coordination.requests.answers import ExposureAnswer
 from rapid.definitions.camera.models import Camera
 from rapid.head.batch_tracker import TrackedBatch
 from rapid.head.requests.grades import Grades
 from rapid.job_queue.models import BatchSpec
-from rapid.stores.results.models import SETTLED, DetectorState, ExposureSummary
+from rapid.stores.results.models import SETTLED, DetectorState, ExposureSummary, Scalar
+from rapid.stores.results.store import ResultsStore
+
+DetectorValues = dict[str, dict[str, Scalar]]
 
 MAX_EXPOSURES_WITH_METRICS = 100
 """Maximum number of exposures for which an answer includes the metrics. The results store always has them."""
@@ -69,6 +72,11 @@ class RequestBatch(TrackedBatch):
         )
 
     @property
+    def detectors_to_process(self) -> frozenset[int]:
+        """The requested detectors that are not excluded."""
+        return self.requested_detectors.difference(self.spec.excluded if self.spec else (), self.excluded)
+
+    @property
     def n_finished(self) -> int:
         """Requested detectors with a result, as of the newest summary."""
         return len(self.requested_detectors) - len(self.excluded) - len(self.unfinished_reasons)
@@ -102,8 +110,28 @@ def _find_detectors_in_final_state(summary: ExposureSummary) -> set[int]:
     return {detector for detector, status in summary.detectors.items() if status.state in SETTLED}
 
 
+def read_detector_values(
+    batches: Collection[RequestBatch], results: ResultsStore, metrics: Collection[str]
+) -> dict[tuple[int, str], DetectorValues]:
+    """Return some metrics of the requested detectors, by exposure and pipeline; nothing for too many exposures."""
+    values = {}
+    for batch in batches if metrics and len(batches) <= MAX_EXPOSURES_WITH_METRICS else ():
+        if batch.summary is not None:
+            by_metric = {metric: results.read_metric(batch.summary, metric) for metric in metrics}
+            values[batch.key.exposure_id, batch.key.pipeline] = {
+                name: {metric: column.get(detector) for metric, column in by_metric.items()}
+                for detector, name in results.read_detector_names(batch.summary).items()
+                if detector in batch.requested_detectors
+            }
+    return values
+
+
 def make_exposure_answers(
-    batches: Iterable[RequestBatch], camera: Camera, *, grades: Mapping[tuple[int, str], Grades]
+    batches: Iterable[RequestBatch],
+    camera: Camera,
+    *,
+    grades: Mapping[tuple[int, str], Grades],
+    detector_values: Mapping[tuple[int, str], DetectorValues],
 ) -> tuple[tuple[ExposureAnswer, ...], tuple[str, ...]]:
     """Return the outcome of every exposure, and notes on results that are kept and metrics that are omitted.
 
@@ -111,6 +139,8 @@ def make_exposure_answers(
     ----------
     grades
         By exposure and pipeline. An exposure without an entry keeps the verdict of its summary.
+    detector_values
+        By exposure and pipeline, from `read_detector_values`.
     """
     sorted_batches = sorted(batches, key=lambda batch: (batch.key.exposure_id, batch.key.pipeline))
     omit_metrics = len(sorted_batches) > MAX_EXPOSURES_WITH_METRICS
@@ -121,9 +151,11 @@ def make_exposure_answers(
         excluded = batch.excluded
         n_requested = len(batch.requested_detectors) - len(excluded)
         stored = summary.verdict if summary else None
-        verdict, current = grades.get(
-            (batch.key.exposure_id, batch.key.pipeline), (stored, stored and stored.judgement)
+        graded = grades.get((batch.key.exposure_id, batch.key.pipeline))
+        verdict, current = (
+            (graded.verdict, graded.current) if graded else (stored, stored.judgement if stored else None)
         )
+        statistics = verdict.graded_statistics if verdict else {}
         answers.append(
             ExposureAnswer(
                 exposure_id=batch.key.exposure_id,
@@ -132,7 +164,8 @@ def make_exposure_answers(
                 n_finished=n_finished,
                 n_expected=n_requested + len(batch.detectors_without_raw),
                 is_complete=batch.has_ended and n_finished == n_requested and not batch.detectors_without_raw,
-                metrics=dict(summary.metrics) if summary and not omit_metrics else {},
+                metrics={**statistics, **summary.metrics} if summary and not omit_metrics else {},
+                detectors=detector_values.get((batch.key.exposure_id, batch.key.pipeline)),
                 verdict=verdict,
                 actions=verdict.actions if verdict else (),
                 current_grade=current,

@@ -3,14 +3,14 @@
 The build is the same kind of job as the automatic build after a calibration sequence (`rapid.head.calibs.builds`), and
 the same batch if the exposures are the same. Otherwise its calib takes the place of the automatic one.
 The job also verifies the calib (`rapid.worker.verify`), and
-`rapid.board.requests.verify` reads the outcome.
+`rapid.coordination.requests.verify` reads the outcome.
 """
 
 import asyncio
 from collections.abc import Sequence
 
 from rapid.base.runtime.mappings import drop_keys
-from rapid.board.requests.models import PROMPT, RequestRecord
+from rapid.coordination.requests.models import PROMPT, RequestRecord
 from rapid.definitions.camera.models import Camera, DetectorPurpose
 from rapid.definitions.exposure.stored_metadata import StoredMetadata
 from rapid.definitions.pipeline.store import load_pipeline
@@ -22,7 +22,7 @@ from rapid.job_queue.models import BatchKey
 from rapid.stores.results.models import ExposureSummary
 
 VERIFY_SUFFIX = "-verify"
-"""Suffix of the runs that verified calibs in earlier versions, in which verification was a separate job."""
+"""Suffix of the stored runs in which calibs were verified by separate jobs."""
 
 
 async def begin_build(

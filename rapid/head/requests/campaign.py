@@ -14,11 +14,11 @@ import structlog
 
 from rapid.base.text.name_lists import join_first
 from rapid.base.text.plurals import pluralize
-from rapid.board.campaign.plan import CampaignExposure, choose_exposures, read_metadata
-from rapid.board.requests.answers import RequestAnswer
-from rapid.board.requests.archive import RequestArchive
-from rapid.board.requests.campaigns import MAX_REPORTED, CampaignAnswer
-from rapid.board.requests.models import Progress, RequestFault, RequestPriority, RequestRecord, RequestState
+from rapid.coordination.campaign.plan import CampaignExposure, choose_exposures, read_metadata
+from rapid.coordination.requests.answers import RequestAnswer
+from rapid.coordination.requests.archive import RequestArchive
+from rapid.coordination.requests.campaigns import MAX_REPORTED, CampaignAnswer
+from rapid.coordination.requests.models import Progress, RequestFault, RequestPriority, RequestRecord, RequestState
 from rapid.definitions.exposure.stored_metadata import StoredMetadata
 from rapid.definitions.pipeline.store import reads_guider_files
 from rapid.errors import BadRequestError
@@ -173,7 +173,13 @@ class CampaignRequestHandler(RequestHandler):
             if not self._selection.holes and not candidate.detectors_without_raw:
                 self._tally.add_failure(candidate.exposure_id, "", "the selected detectors have no raw files", 1)
             return
-        processor = ExposureProcessor(self._backlog_record, requested_detectors, self._context)
+        is_whole = self._detectors is None and not self._selection.holes
+        if is_whole and requested_detectors & self._context.camera.science_ids:
+            # A CCD whose raw has never arrived stays missing, and an excluded one stays excluded.
+            requested_detectors |= (
+                candidate.recorded_detectors & self._context.camera.science_ids
+            ) - detectors_without_raws
+        processor = ExposureProcessor(self._backlog_record, requested_detectors, self._context, is_whole=is_whole)
         plans = await asyncio.to_thread(processor.plan, exposure)
         for pipeline, detectors in plans:
             enqueue = partial(processor.enqueue_dedicated, exposure, pipeline, detectors)
@@ -217,7 +223,7 @@ class CampaignRequestHandler(RequestHandler):
 
     async def _track(self, batch: _InFlightBatch, now_ms: int) -> None:
         request_batch = batch.request_batch
-        self._n_total_jobs += len(request_batch.requested_detectors)
+        self._n_total_jobs += len(request_batch.detectors_to_process)
         if request_batch.has_ended and not (
             request_batch.summary is not None and await self._retry_missing(batch, now_ms)
         ):
@@ -290,7 +296,8 @@ class CampaignRequestHandler(RequestHandler):
             names = ", ".join(self._detector_name(detector) for detector in sorted(missing)[:4]) + (
                 " ..." if len(missing) > 4 else ""
             )
-            reason = f"{len(missing)} of {pluralize(request_batch.requested_detectors, 'detector')} ({names}): {missing[first_detector]}"
+            n_expected = len(request_batch.detectors_to_process) + len(request_batch.detectors_without_raw)
+            reason = f"{len(missing)} of {pluralize(n_expected, 'detector')} ({names}): {missing[first_detector]}"
             self._tally.add_failure(request_batch.key.exposure_id, request_batch.key.pipeline, reason, len(missing))
 
     def _detector_name(self, detector: int) -> str:
@@ -299,15 +306,28 @@ class CampaignRequestHandler(RequestHandler):
 
     async def end(self, state: RequestState, fault: RequestFault | None, *, reason: str = "") -> None:
         """End the campaign. Jobs that have not started are removed from the queue, and running jobs finish."""
+        reason = (reason or f"campaign {state.value}")[:300]
         for batch in self.tracked_batches.values():
-            reasons = dict.fromkeys(batch.requested_detectors, (reason or f"campaign {state.value}")[:300])
+            reasons = dict.fromkeys(batch.requested_detectors, reason)
             await self._context.job_queue.settle(batch.key, DetectorState.EXCLUDED, reasons)
+            if unprocessed := batch.detectors_to_process - batch.done_detectors:
+                self._tally.add_failure(batch.key.exposure_id, batch.key.pipeline, reason, len(unprocessed))
+            self._tally.n_results += len(batch.detectors_to_process) - len(unprocessed)
+        for candidate in self._pending_exposures or ():
+            self._tally.n_failed += self._count_detectors(candidate)
         self.final_outcome = (state, fault)
+
+    def _count_detectors(self, candidate: CampaignExposure) -> int:
+        """Return the number of detectors that the campaign would process for an exposure that it has not started."""
+        exposure = LocatedExposure(
+            candidate.exposure_id, candidate.image_type, raws=candidate.raws.raws, guiders=candidate.raws.guiders
+        )
+        return len(self._select_detectors(candidate, exposure))
 
     def as_record(self, now_ms: int) -> RequestRecord:
         """Return the current record; the caller sets the version."""
         n_open_jobs = sum(
-            len(batch.requested_detectors - batch.done_detectors) for batch in self.tracked_batches.values()
+            len(batch.detectors_to_process - batch.done_detectors) for batch in self.tracked_batches.values()
         )
         has_started = self._pending_exposures is not None and len(self._pending_exposures) < self._n_exposures
         progress = Progress(

@@ -4,10 +4,10 @@ import asyncio
 
 import structlog
 
-from rapid.board.requests.answers import RequestAnswer
-from rapid.board.requests.calib_actions import CalibStatus
-from rapid.board.requests.calibs import act_on_calibs
-from rapid.board.requests.models import Progress, RequestRecord, RequestState
+from rapid.coordination.requests.answers import RequestAnswer
+from rapid.coordination.requests.calib_actions import CalibStatus
+from rapid.coordination.requests.calibs import act_on_calibs
+from rapid.coordination.requests.models import Progress, RequestRecord, RequestState
 from rapid.errors import BadRequestError, StoreError
 from rapid.head.requests.request_context import RequestContext
 from rapid.head.requests.request_handler import RequestHandler

@@ -2,7 +2,7 @@
 
 from collections.abc import Collection, Iterable
 
-from rapid.board.requests.decide import (
+from rapid.coordination.requests.decide import (
     LATE_EXPOSURE_WAIT_MS,
     ExposureMetadata,
     RequestExposures,
@@ -10,8 +10,8 @@ from rapid.board.requests.decide import (
     find_members,
     has_newer_exposure_arrived,
 )
-from rapid.board.requests.errors import UnknownExposureError
-from rapid.board.requests.models import RequestRecord, RequestState
+from rapid.coordination.requests.errors import UnknownExposureError
+from rapid.coordination.requests.models import RequestRecord, RequestState
 from rapid.definitions.exposure.stored_metadata import StoredMetadata
 from rapid.head.requests.known_exposures import ExposureFinder, LocatedExposure
 from rapid.head.requests.request_context import require_spec

@@ -2,21 +2,27 @@
 
 import asyncio
 import contextlib
-from collections.abc import Collection
+from collections.abc import Collection, Sequence
 from typing import Any
 
 import structlog
 
-from payloads.focus.exposures import compare_pair, convert_to_focuser_unit, fit_sweep
-from rapid.board.requests.answers import RequestAnswer
-from rapid.board.requests.completion import OnMissing
-from rapid.board.requests.decide import decide_state
-from rapid.board.requests.models import Combine, Progress, RequestFault, RequestRecord, RequestState
-from rapid.board.requests.verify import extract_gains, make_calib_answer
+from payloads.focus.exposures import choose_sweep, compare_pair, convert_to_focuser_unit, fit_sweep
+from rapid.coordination.requests.answers import RequestAnswer
+from rapid.coordination.requests.completion import OnMissing
+from rapid.coordination.requests.decide import decide_state
+from rapid.coordination.requests.models import Combine, Progress, RequestFault, RequestRecord, RequestState
+from rapid.coordination.requests.verify import extract_gains, make_calib_answer
 from rapid.definitions.calib_kinds import calib_kind
 from rapid.definitions.exposure.stored_metadata import StoredMetadata
 from rapid.errors import RapidError
-from rapid.head.requests.batches import BatchStage, RequestBatch, make_exposure_answers
+from rapid.head.requests.batches import (
+    BatchStage,
+    DetectorValues,
+    RequestBatch,
+    make_exposure_answers,
+    read_detector_values,
+)
 from rapid.head.requests.build_calib import begin_build, list_missing_detectors
 from rapid.head.requests.find_exposures import MemberTracker
 from rapid.head.requests.grades import Grades
@@ -31,7 +37,8 @@ from rapid.head.requests.request_handler import (
     is_transient,
 )
 from rapid.head.requests.wait_for_exposures import ExposureWait
-from rapid.stores.results.models import DetectorResult, DetectorState
+from rapid.stores.results.focus_surface import list_sweep_summaries, read_focus_surface
+from rapid.stores.results.models import DetectorResult, DetectorState, ExposureSummary
 
 log = structlog.get_logger()
 
@@ -62,6 +69,7 @@ class ExposureRequestHandler(RequestHandler):
         """The combined results, by their field of the answer."""
         self._recheck_times_ms: list[int] = []
         self._grades: dict[tuple[int, str], Grades] = {}
+        self._detector_values: dict[tuple[int, str], DetectorValues] = {}
 
     # The interface for the request server
 
@@ -204,8 +212,7 @@ class ExposureRequestHandler(RequestHandler):
             summaries = [batch.summary for batch in processing_batches if batch.summary is not None]
             try:
                 if combine is Combine.FOCUS_SWEEP:
-                    focus = await asyncio.to_thread(fit_sweep, summaries)
-                    self._combined["focus"] = convert_to_focuser_unit(focus, self._context.camera.headers.focus)
+                    self._combined |= await asyncio.to_thread(self._fit_focus, summaries)
                 elif combine is Combine.DONUT_PAIR:
                     self._combined["donut_pair"] = compare_pair(summaries, self._context.camera)
                 elif not await self._build(now_ms):
@@ -215,6 +222,14 @@ class ExposureRequestHandler(RequestHandler):
                     raise
                 raise CombineFailedError(error.message) from error
         await self.end(RequestState.DONE, None)
+
+    def _fit_focus(self, summaries: Sequence[ExposureSummary]) -> dict[str, Any]:
+        """Return the fields of the answer on a focus sweep."""
+        camera, results = self._context.camera, self._context.results
+        focus = convert_to_focuser_unit(fit_sweep(summaries), camera.headers.focus)
+        sweep, _ = choose_sweep(summaries, camera)
+        members = list_sweep_summaries(results, camera, sweep, run=summaries[0].run, known=summaries)
+        return {"focus": focus, "focus_surface": read_focus_surface(results, camera, members)}
 
     @staticmethod
     def _explain_no_results(batches: list[RequestBatch]) -> str:
@@ -281,6 +296,12 @@ class ExposureRequestHandler(RequestHandler):
         summaries = [batch.summary for batch in self._list_batches(BatchStage.PROCESS) if batch.summary]
         with contextlib.suppress(*([] if state is RequestState.DONE else [RapidError])):  # It may end for that error.
             self._grades = await self._grade(summaries)
+            self._detector_values = await asyncio.to_thread(
+                read_detector_values,
+                self._list_batches(BatchStage.PROCESS),
+                self._context.results,
+                self.spec.detector_metrics,
+            )
         self.final_outcome = (state, fault)
 
     def as_record(self, now_ms: int) -> RequestRecord:
@@ -291,8 +312,8 @@ class ExposureRequestHandler(RequestHandler):
             batch.key.exposure_id for batch in processing_batches if not batch.has_ended
         }
         progress = Progress(
-            done=sum(len(batch.done_detectors & batch.requested_detectors) for batch in batches),
-            of=sum(len(batch.requested_detectors) for batch in batches),
+            done=sum(len(batch.done_detectors & batch.detectors_to_process) for batch in batches),
+            of=sum(len(batch.detectors_to_process) for batch in batches),
             exposures_done=len(exposures_done),
             exposures_of=self._member_tracker.membership.n_wanted,
             lacks="" if self.final_outcome else self._exposure_wait.missing_inputs.describe(),
@@ -306,7 +327,10 @@ class ExposureRequestHandler(RequestHandler):
     def _make_answer(self, state: RequestState) -> RequestAnswer:  # noqa: ARG002 - the batches tell what is missing
         membership = self._member_tracker.membership
         answers, notes = make_exposure_answers(
-            self._list_batches(BatchStage.PROCESS), self._context.camera, grades=self._grades
+            self._list_batches(BatchStage.PROCESS),
+            self._context.camera,
+            grades=self._grades,
+            detector_values=self._detector_values,
         )
         return RequestAnswer(
             is_complete=bool(answers)

@@ -5,16 +5,17 @@ from pathlib import Path
 from typing import Any, NamedTuple
 
 from payloads.verdict.verdict import Judgement, Verdict
-from rapid.stores.nightlog.night import read_observer_grades
+from rapid.stores.nightlog.opinions import NO_OPINION, Opinions, read_opinions
 from rapid.stores.results.models import ExposureSummary
 from rapid.stores.results.store import ResultsStore
 
 
 class Grades(NamedTuple):
-    """The verdict for an answer, and the grade that counts now."""
+    """The verdict for an answer, the grade that counts now, and the verdict with hindsight on which that rests."""
 
     verdict: Verdict
     current: Judgement
+    revised: Verdict
 
 
 def grade_summaries(
@@ -35,12 +36,12 @@ def grade_summaries(
         The time of the request. No limit or later exposure has changed a verdict that was made since.
     """
     grades: dict[tuple[int, str], Grades] = {}
-    overrides: dict[int, dict[int, Judgement]] = {}
+    opinions: dict[int, Opinions] = {}
     for summary in summaries:
         if summary.verdict is None:
             continue
-        if summary.day_obs not in overrides:
-            overrides[summary.day_obs], _ = read_observer_grades(results, summary.camera, summary.day_obs)
+        if summary.day_obs not in opinions:
+            opinions[summary.day_obs] = read_opinions(results, summary.camera, summary.day_obs)
 
         verdict = revised = summary.verdict
         is_fresh = summary.gathered_at is not None and 1000 * summary.gathered_at.timestamp() > asked_at_ms
@@ -49,8 +50,8 @@ def grade_summaries(
         elif not is_fresh:
             revised = _judge_with_hindsight(summary, results, requirements) or verdict
 
-        current = overrides[summary.day_obs].get(summary.exposure, revised.judgement)
-        grades[summary.exposure, summary.pipeline] = Grades(verdict, current)
+        current = opinions[summary.day_obs].get(summary.exposure, NO_OPINION).apply(revised.judgement)
+        grades[summary.exposure, summary.pipeline] = Grades(verdict, current or revised.judgement, revised)
     return grades
 
 
@@ -77,4 +78,6 @@ def _judge_with_limits(
 def _judge_with_hindsight(summary: ExposureSummary, results: ResultsStore, requirements: Path | None) -> Verdict | None:
     from rapid.judging.verdicts import revise_verdicts  # as above
 
-    return next((verdict for _, verdict in revise_verdicts([summary], results, requirements=requirements)), None)
+    return next(
+        (revised.verdict for _, revised in revise_verdicts([summary], results, requirements=requirements)), None
+    )

@@ -7,7 +7,7 @@ from dataclasses import dataclass, field
 from datetime import UTC, datetime
 from typing import Any
 
-from rapid.board.requests.decide import ExposureMetadata
+from rapid.coordination.requests.decide import ExposureMetadata
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.ids import chronological_key
 from rapid.definitions.exposure.stored_metadata import StoredMetadata

@@ -2,12 +2,14 @@
 
 import asyncio
 
-from rapid.board.requests.answers import RequestAnswer
-from rapid.board.requests.message import read_range
-from rapid.board.requests.models import RequestState
+from payloads.verdict.current import CurrentVerdict
+from rapid.coordination.requests.answers import RequestAnswer
+from rapid.coordination.requests.message import read_range
+from rapid.coordination.requests.models import RequestState
+from rapid.coordination.verdicts.decide import make_current_verdict, make_exposure_verdict
+from rapid.coordination.verdicts.reader import read_queue_news, read_situation
 from rapid.head.requests.request_handler import RequestHandler
 from rapid.job_queue.models import PROMPT
-from rapid.job_queue.verdicts import make_exposure_verdict
 from rapid.stores.nightlog.night import select_main_pipeline_summaries
 from rapid.stores.results.models import ExposureSummary
 from rapid.stores.results.named_exposures import find_named_exposures
@@ -21,9 +23,16 @@ class VerdictRequestHandler(RequestHandler):
         self.answer = RequestAnswer(is_complete=False, notes=("No exposure of this name has a verdict yet.",))
         if summary := await asyncio.to_thread(self._find_summary, str(self.spec.select.verdict)):
             for grades in (await self._grade([summary])).values():
-                verdict = make_exposure_verdict(summary).model_copy(update={"current_grade": grades.current})
+                current = await self._make_current(summary.model_copy(update={"verdict": grades.revised}))
+                verdict = make_exposure_verdict(summary, current)
                 self.answer = RequestAnswer(is_complete=True, verdict=verdict, actions=verdict.actions)
         await self.end(RequestState.DONE, None)
+
+    async def _make_current(self, summary: ExposureSummary) -> CurrentVerdict:
+        job_queue, results = self._context.job_queue, self._context.results
+        news = await job_queue.connection.run(read_queue_news(job_queue))
+        situation = await asyncio.to_thread(read_situation, results, summary.camera, summary.day_obs, news)
+        return make_current_verdict(summary.exposure, summary, situation)
 
     def _find_summary(self, name: str) -> ExposureSummary | None:
         results, camera = self._context.results, self._context.camera.name

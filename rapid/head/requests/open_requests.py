@@ -5,10 +5,10 @@ from collections.abc import Iterator
 
 import structlog
 
-from rapid.board.requests.archive import RequestArchive
-from rapid.board.requests.decide import ExposureMetadata, may_belong
-from rapid.board.requests.models import RequestRecord
-from rapid.board.requests.store import AsyncRequestQueue
+from rapid.coordination.requests.archive import RequestArchive
+from rapid.coordination.requests.decide import ExposureMetadata, may_belong
+from rapid.coordination.requests.models import RequestRecord
+from rapid.coordination.requests.store import AsyncRequestQueue
 from rapid.definitions.exposure.models import ExposureInfo
 from rapid.head.requests.request_handler import RequestHandler
 

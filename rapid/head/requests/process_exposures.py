@@ -6,10 +6,10 @@ from typing import Any
 import structlog
 from pydantic import ValidationError
 
-from rapid.base.text.stored_records import read_record
-from rapid.board.health.reports import read_reports
-from rapid.board.requests.models import PROMPT, Combine, RequestPriority, RequestRecord
+from rapid.coordination.health.reports import read_reports
+from rapid.coordination.requests.models import PROMPT, Combine, RequestPriority, RequestRecord
 from rapid.definitions.camera.models import DetectorPurpose
+from rapid.definitions.exposure.expected_detectors import ALL_DETECTORS, expected_detectors
 from rapid.definitions.exposure.ids import chronological_key, exposure_id_to_day_obs, exposure_id_to_seq_num
 from rapid.definitions.exposure.models import ExposureInfo, ImageType
 from rapid.definitions.exposure.stored_metadata import StoredMetadata
@@ -46,9 +46,19 @@ class ExposureProcessor:
     ----------
     detectors
         Requested detectors; None for all science detectors.
+    is_whole
+        Whether the given detectors are all that the exposure has, so that any other counts as missing.
     """
 
-    def __init__(self, record: RequestRecord, detectors: frozenset[int] | None, context: RequestContext) -> None:
+    def __init__(
+        self,
+        record: RequestRecord,
+        detectors: frozenset[int] | None,
+        context: RequestContext,
+        *,
+        is_whole: bool = False,
+    ) -> None:
+        self._is_whole = is_whole or detectors is None
         self.spec = require_spec(record)
         self._record = record
         self._detectors = detectors
@@ -110,7 +120,7 @@ class ExposureProcessor:
         detector_fields = {"detector": detector, "detector_name": camera.by_id[detector].name}
         detector_fields["is_guider"] = detector in exposure.guiders and detector not in exposure.raws
         try:
-            return read_record(ExposureInfo, {**exposure.info, **detector_fields})
+            return ExposureInfo.model_validate({**exposure.info, **detector_fields})
         except ValidationError:
             return ExposureInfo(
                 camera=camera.name,
@@ -187,8 +197,8 @@ class ExposureProcessor:
 
     def _list_without_raw(self, lacking: AbstractSet[int]) -> dict[int, str]:
         """Return the reasons for detectors that have no raw. One that is known to be dead counts only if it was named."""
-        if self._detectors is None:
-            lacking = lacking - self._context.camera.known_dead_ids
+        if self._is_whole:
+            lacking = expected_detectors(self._context.camera, selected=lacking)
         return dict.fromkeys(lacking, "it has no raw")
 
     async def enqueue_dedicated(
@@ -241,7 +251,7 @@ class ExposureProcessor:
             control={
                 "request": self._record.request_id,
                 "guaranteed": self.spec.guaranteed,
-                **({"pattern": "all"} if self._detectors is None else {}),
+                **(ALL_DETECTORS if self._is_whole else {}),
                 **self.spec.own_limits,
             },
             time_limit_ms=int(pipeline.time_limit_s * 1000),

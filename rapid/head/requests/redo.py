@@ -9,9 +9,9 @@ from typing import Any
 
 import structlog
 
-from rapid.board.requests.answers import RedoAnswer, RequestAnswer
-from rapid.board.requests.archive import RequestArchive
-from rapid.board.requests.models import PROMPT, Progress, RequestFault, RequestRecord, RequestState
+from rapid.coordination.requests.answers import RedoAnswer, RequestAnswer
+from rapid.coordination.requests.archive import RequestArchive
+from rapid.coordination.requests.models import PROMPT, Progress, RequestFault, RequestRecord, RequestState
 from rapid.definitions.pipeline.store import load_pipeline
 from rapid.errors import BadRequestError
 from rapid.head.requests.redo_plan import (

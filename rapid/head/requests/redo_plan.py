@@ -7,7 +7,7 @@ stored results record their inputs, so a new leader finds those that remain.
 import contextlib
 from dataclasses import dataclass, field
 
-from rapid.board.requests.selection import AffectedExposures
+from rapid.coordination.requests.selection import AffectedExposures
 from rapid.definitions.camera.models import Camera
 from rapid.errors import NotFoundError, RapidError
 from rapid.head.batch_tracker import StoredBatch, TrackedBatch
@@ -72,7 +72,7 @@ class RedoPlan:
     @property
     def bad_calib_ids(self) -> frozenset[str]:
         """The bad calibs, and those that were built from bad inputs."""
-        return frozenset((*self.affected.calibs, *(built.calib_id for built in self.affected.derived_calibs)))
+        return frozenset((*self.affected.calibs, *(built.calib_id for built in self.affected.built)))
 
     def skip(self, key: BatchKey, reasons: dict[int, str]) -> None:
         """Record why some detectors of a batch are not recomputed."""
@@ -107,7 +107,7 @@ def prepare_redo(results: ResultsStore, camera: Camera, selection: AffectedExpos
         detectors = {exclusion.detector for exclusion in excluded if exclusion.detector is not None}
         is_whole_exposure = any(exclusion.detector is None for exclusion in excluded)
         affected = store.affected(camera.name, exposure=exposure, detectors=None if is_whole_exposure else detectors)
-    for built_calib in affected.derived_calibs:
+    for built_calib in affected.built:
         bad_input = built_calib.because_of[0]
         reason = f"built with {bad_input}, which is bad"
         with contextlib.suppress(NotFoundError):
@@ -194,7 +194,7 @@ def find_replacement_calibs(
 ) -> dict[str, str]:
     """Return the current replacement for each calib that was built with bad inputs."""
     replacements: dict[str, str] = {}
-    for built_calib in affected.derived_calibs:
+    for built_calib in affected.built:
         try:
             record = results.calib(camera.name, built_calib.calib_id)
         except NotFoundError:

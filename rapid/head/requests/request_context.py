@@ -4,8 +4,8 @@ import asyncio
 from dataclasses import dataclass, field
 from pathlib import Path
 
-from rapid.board.campaign.plan import Listing
-from rapid.board.requests.models import RequestRecord, RequestSpec
+from rapid.coordination.campaign.plan import Listing
+from rapid.coordination.requests.models import RequestRecord, RequestSpec
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.pipeline.models import PipelineRegistry
 from rapid.errors import BadRequestError

@@ -9,8 +9,8 @@ from abc import ABC, abstractmethod
 from collections.abc import Callable, Collection, Mapping, Sequence
 
 from rapid.base.runtime.tasks import cancel
-from rapid.board.requests.answers import RequestAnswer
-from rapid.board.requests.models import RequestFault, RequestRecord, RequestState
+from rapid.coordination.requests.answers import RequestAnswer
+from rapid.coordination.requests.models import RequestFault, RequestRecord, RequestState
 from rapid.errors import RapidError, RefusedError, StoreError
 from rapid.head.batch_tracker import TrackedBatch
 from rapid.head.requests.grades import Grades, grade_summaries

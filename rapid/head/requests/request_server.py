@@ -14,10 +14,10 @@ import structlog
 from rapid.base.runtime.backoff import wait_for_event
 from rapid.base.runtime.outage import Outage
 from rapid.base.runtime.tasks import cancel, run_until_first_ends
-from rapid.board.requests.archive import ARCHIVE_RETENTION_MS
-from rapid.board.requests.errors import to_request_fault
-from rapid.board.requests.models import RequestFault, RequestState
-from rapid.board.requests.pushed import PUSHED_LISTS
+from rapid.coordination.requests.archive import ARCHIVE_RETENTION_MS
+from rapid.coordination.requests.errors import to_request_fault
+from rapid.coordination.requests.models import RequestFault, RequestState
+from rapid.coordination.requests.pushed import PUSHED_LISTS
 from rapid.errors import RapidError, StoreError
 from rapid.head.requests.accept import RequestIntake
 from rapid.head.requests.known_exposures import ExposureFinder

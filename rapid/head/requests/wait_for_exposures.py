@@ -1,7 +1,7 @@
 """Delay a request until its exposures are complete, and report the missing ones."""
 
-from rapid.board.requests.completion import MAX_LISTED, MissingInputs, missing_raws
-from rapid.board.requests.models import RequestRecord
+from rapid.coordination.requests.completion import MAX_LISTED, MissingInputs, missing_raws
+from rapid.coordination.requests.models import RequestRecord
 from rapid.head.requests.find_exposures import NEW_LEADER_GRACE_MS, MemberTracker
 from rapid.head.requests.request_context import RequestContext, require_spec
 

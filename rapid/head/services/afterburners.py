@@ -18,7 +18,7 @@ import structlog
 
 from rapid.base.runtime.mappings import drop_keys
 from rapid.base.runtime.numbers import clamp
-from rapid.board.requests.models import PROMPT
+from rapid.coordination.requests.models import PROMPT
 from rapid.definitions.pipeline.models import Pipeline, base_pipeline_name
 from rapid.errors import RapidError, RefusedError, StoreError
 from rapid.head.services.protocol import LeaderContext, LeaderService

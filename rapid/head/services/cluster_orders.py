@@ -5,10 +5,10 @@ description of its outcome. Orders expire if there is no leader for a while, so 
 """
 
 import asyncio
-from datetime import UTC, datetime
 
 import structlog
 
+from rapid.base.runtime.clock import utc_now
 from rapid.base.runtime.outage import Outage
 from rapid.errors import RapidError, StoreError
 from rapid.head.services.protocol import LeaderContext, LeaderService
@@ -53,7 +53,7 @@ class ClusterOrderRunner(LeaderService):
 
     async def execute_waiting(self) -> int:
         """Execute the waiting orders and return their number."""
-        await asyncio.to_thread(self._store.expire, self._camera.name, now=datetime.now(UTC))
+        await asyncio.to_thread(self._store.expire, self._camera.name, now=utc_now())
         waiting_orders = await asyncio.to_thread(self._store.waiting, self._camera.name, SUPPORTED_ORDERS)
         for order in waiting_orders:
             try:
@@ -87,7 +87,7 @@ class ClusterOrderRunner(LeaderService):
         return "dropped"
 
     async def _record_outcome(self, order: ClusterOrder, state: OrderState, outcome: str) -> None:
-        await asyncio.to_thread(self._store.end, order.id, state, outcome, now=datetime.now(UTC))
+        await asyncio.to_thread(self._store.end, order.id, state, outcome, now=utc_now())
         data = {"order": order.id, "kind": order.kind.value, "state": state.value}
         await self._job_queue.publish(EventKind.CLUSTER_CHANGED, data=data)
 

@@ -3,11 +3,11 @@
 import asyncio
 import math
 import time
-from datetime import UTC, datetime
 
 import structlog
 
 from payloads.measured import get_number
+from rapid.base.runtime.clock import utc_now
 from rapid.base.runtime.threads import in_thread
 from rapid.definitions.exposure.models import is_on_sky
 from rapid.errors import StoreError
@@ -72,7 +72,7 @@ class GaiaPrefetcher(LeaderService):
             return
         for dec_zone, tile in await asyncio.to_thread(self._cache.missing_tiles, ra_deg, dec_deg, self._radius_deg):
             try:
-                n_stars = await in_thread(self._cache.fetch, dec_zone, tile, today=datetime.now(UTC).date())
+                n_stars = await in_thread(self._cache.fetch, dec_zone, tile, today=utc_now().date())
             except StoreError as error:
                 log.warning("Gaia stars cannot be fetched", error=error.message, pause_s=RETRY_DELAY_S)
                 self._paused_until_s = time.monotonic() + RETRY_DELAY_S

@@ -7,12 +7,11 @@ from typing import TYPE_CHECKING
 
 from pydantic import TypeAdapter, ValidationError
 
-from rapid.base.text.stored_records import read_record
 from rapid.errors import StoreError
 from rapid.head.services.protocol import LeaderService, ServiceSettings
 from rapid.job_queue.client import AsyncJobQueue
 from rapid.job_queue.redis_operation import MAX_BLOCK_S, Command, RedisOperation
-from rapid.outside.arrival.notification import ObjectCreated, parse_notification
+from rapid.outside.arrival.notification import ObjectCreated
 
 if TYPE_CHECKING:
     from rapid.outside.arrival.bucket import BucketSource
@@ -40,11 +39,11 @@ def _pop(prefix: str) -> RedisOperation[list[bytes]]:
     return list(reply[1]) if reply else []
 
 
-async def forward_to_leader(job_queue: AsyncJobQueue, buckets: "Sequence[BucketSource]", body: bytes) -> None:
+async def forward_to_leader(
+    job_queue: AsyncJobQueue, buckets: "Sequence[BucketSource]", created: Sequence[ObjectCreated]
+) -> None:
     """Send the raws of an accepted notification to the leader, unless this head is watching their bucket itself."""
-    if not (idle := [bucket for bucket in buckets if not bucket.is_watching]):
-        return
-    created, _ = await asyncio.to_thread(parse_notification, body)
+    idle = [bucket for bucket in buckets if not bucket.is_watching]
     if events := [event for event in created if any(bucket.watches(event) for bucket in idle)]:
         with contextlib.suppress(StoreError, TimeoutError):  # The leader's next listing finds them.
             async with asyncio.timeout(FORWARD_TIMEOUT_S):
@@ -67,7 +66,7 @@ class ForwardedNotifications(LeaderService):
             events = []
             for document in await self._job_queue.execute(_pop):
                 with contextlib.suppress(ValidationError):  # The next listing finds it.
-                    events.append(read_record(_EVENT, document))
+                    events.append(_EVENT.validate_json(document))
 
             for bucket in self._context.settings.buckets:
                 bucket.add_created([event for event in events if bucket.watches(event)])

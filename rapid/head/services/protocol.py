@@ -11,11 +11,11 @@ from functools import cached_property
 from pathlib import Path
 from typing import TYPE_CHECKING, ClassVar
 
-from rapid.board.campaign.plan import Listing
-from rapid.board.control.backup import ControlBackup
-from rapid.board.control.rubintv_commands import RubinTVCommands
-from rapid.board.requests.archive import RequestArchive
-from rapid.board.requests.store import AsyncRequestQueue
+from rapid.coordination.campaign.plan import Listing
+from rapid.coordination.control.backup import ControlBackup
+from rapid.coordination.control.rubintv_commands import RubinTVCommands
+from rapid.coordination.requests.archive import RequestArchive
+from rapid.coordination.requests.store import AsyncRequestQueue
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.pipeline.models import PipelineRegistry
 from rapid.definitions.pipeline.store import default_pipeline_registry
@@ -49,6 +49,8 @@ class ServiceSettings:
         The watched buckets, whose lost notifications raise an alert.
     build_calibs
         Whether to build calibs automatically from calibration sequences.
+    calibs
+        The folder of the calibs; None reads no new calib, and withdraws no lost one.
     control_backup
         The backup of the operator's control settings; None for no backup.
     gaia
@@ -70,6 +72,7 @@ class ServiceSettings:
     answers_ocps: bool = True
     buckets: "Sequence[BucketSource]" = ()
     build_calibs: bool = True
+    calibs: Path | None = None
     control_backup: ControlBackup | None = None
     gaia: "GaiaCache | None" = None
     listing: Listing | None = None

@@ -2,6 +2,7 @@
 
 from rapid.head.alerts.watch import AlertService
 from rapid.head.calibs.builds import CalibBuilder
+from rapid.head.calibs.files import LostCalibReplacer, NewCalibReader
 from rapid.head.requests.request_server import RequestServer
 from rapid.head.services.afterburners import AfterburnerScheduler
 from rapid.head.services.analysis_check import AnalysisCheck
@@ -13,23 +14,31 @@ from rapid.head.services.gaia_fields import GaiaPrefetcher
 from rapid.head.services.lost_results import LostResultRestorer
 from rapid.head.services.notifications import ForwardedNotifications
 from rapid.head.services.protocol import LeaderService
+from rapid.head.services.restored_store import RestoredStoreWatch
 from rapid.head.services.returned_raws import ReturnedRawsService
+from rapid.head.services.undone_exclusions import UndoneExclusionService
 from rapid.head.services.waiting_nights import WaitingNightsService
+from rapid.head.services.worker_judge import WorkerJudge
 
 SERVICES: tuple[type[LeaderService], ...] = (
     ControlBackupService,  # first, so that the operators' settings are restored before the other services start
     RequestServer,
     QueueTimers,
+    WorkerJudge,
     AlertService,
     WaitingNightsService,
     FailureRecorder,
     ClusterOrderRunner,
     LostResultRestorer,
+    RestoredStoreWatch,
     AfterburnerScheduler,
     ReturnedRawsService,
+    UndoneExclusionService,
     ForwardedNotifications,
     GaiaPrefetcher,
     AnalysisCheck,
+    NewCalibReader,
+    LostCalibReplacer,
     CalibBuilder,
     IdleCleanup,
     RubinTVService,

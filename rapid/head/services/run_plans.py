@@ -6,10 +6,10 @@
 from dataclasses import dataclass
 from typing import Any
 
-from rapid.board.campaign.plan import select_nights
-from rapid.board.campaign.records import get_campaign_selection
-from rapid.board.requests.archive import RequestArchive
-from rapid.board.requests.models import RequestRecord, RequestState
+from rapid.coordination.campaign.plan import select_nights
+from rapid.coordination.campaign.records import get_campaign_selection
+from rapid.coordination.requests.archive import RequestArchive
+from rapid.coordination.requests.models import RequestRecord, RequestState
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.ids import exposure_id_to_day_obs
 from rapid.stores.results.store import ResultsStore

@@ -6,8 +6,8 @@ import time
 from collections.abc import Sequence
 from contextlib import closing
 
-from rapid.base.runtime.progress import Progress, Stage
-from rapid.board.health.findings import MIN_FAILING_S, describe_due_night
+from rapid.base.runtime.progress import Stage, StageProgress
+from rapid.coordination.health.findings import MIN_FAILING_S, describe_due_night
 from rapid.head.alerts.settings import AlertSettings
 from rapid.head.services.protocol import LeaderService
 from rapid.stores.results.due import DueStage, DueStore
@@ -20,7 +20,7 @@ class WaitingNights:
     """Follows the nights that stay due. A long queue that moves, as after an upgrade, is no fault."""
 
     def __init__(self) -> None:
-        self.progress = Progress(Stage.SETTLING, silence_s=math.inf)
+        self.progress = StageProgress(Stage.SETTLING, silence_s=math.inf)
         self._oldest_marks: set[int] = set()
         self._advanced_s = 0.0
         self._stuck_nights: set[int] = set()

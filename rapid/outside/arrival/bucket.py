@@ -8,6 +8,8 @@ seconds. A *sidecar* is the file ``*_expectedSensors.json``, which lists the det
 import asyncio
 import contextlib
 import functools
+import os
+import tempfile
 import threading
 from collections.abc import AsyncIterator, Callable, Iterator, Sequence
 from dataclasses import replace
@@ -16,10 +18,11 @@ from datetime import UTC
 import structlog
 
 from rapid.definitions.camera.models import Camera
+from rapid.definitions.exposure.byte_ranges import CHUNK_BYTES, Content, FileRanges
 from rapid.definitions.exposure.common_keys import has_rubin_headers
+from rapid.definitions.exposure.compressed_files import MAX_HELD_BYTES
 from rapid.definitions.exposure.detector_files import split_uri
-from rapid.errors import NotFoundError, RawError, SharedBeginError, StoreError
-from rapid.outside.arrival.arrival_filter import ArrivalFilter, make_expected_sensors, make_quarantine
+from rapid.errors import NotFoundError, RawError, SharedBeginError, StoreError, UnsupportedFormatError
 from rapid.outside.arrival.bucket_listing import (
     ALL_DAYS,
     ListedObject,
@@ -31,7 +34,8 @@ from rapid.outside.arrival.bucket_watcher import POLL_S, BucketWatcher, Inspecte
 from rapid.outside.arrival.decide import FileKind, classify_file
 from rapid.outside.arrival.exposure_numbers import EnqueuedRawsReader, SequenceNumberAssigner
 from rapid.outside.arrival.lost_notifications import UnannouncedRaws
-from rapid.outside.arrival.models import Arrival, HeaderCorrected, IsProcessedCheck, RawHeader, RawVersion
+from rapid.outside.arrival.messages import make_arrivals, make_expected_sensors, make_quarantine
+from rapid.outside.arrival.models import Arrival, HeaderCorrected, ProcessedRawsFinder, RawHeader, RawVersion
 from rapid.outside.arrival.notification import NotificationReceipt, ObjectCreated, parse_notification
 from rapid.outside.arrival.range_reader import (
     RangedBytes,
@@ -75,9 +79,7 @@ class BucketSource:
         If given, only this number of the newest ``YYYYMMDD/`` folders is listed.
     get_oldest_night
         If given, the folders of days before the one that it returns are not listed.
-    secret
-        Required value of ``opaqueData``, the field in which Ceph sends a shared secret with each notification.
-    is_done, read_enqueued_raws
+    find_processed, read_enqueued_raws
         As for `rapid.outside.arrival.source.open_source`.
     reads_ends_only
         Whether two requests may do for a raw; see `rapid.outside.arrival.range_reader.read_header_from_ends`.
@@ -100,8 +102,7 @@ class BucketSource:
         full_listing_interval_s: float = 60.0,
         n_days: int | None = None,
         get_oldest_night: Callable[[], int] | None = None,
-        secret: str | None = None,
-        is_done: IsProcessedCheck | None = None,
+        find_processed: ProcessedRawsFinder | None = None,
         reads_ends_only: bool = False,
         shares_headers: bool = False,
         read_enqueued_raws: EnqueuedRawsReader | None = None,
@@ -111,14 +112,12 @@ class BucketSource:
         self._full_listing_interval_s = full_listing_interval_s
         self._n_days = n_days
         self._get_oldest_night = get_oldest_night or (lambda: 0)
-        self._secret = secret
-        self._is_done = is_done
+        self._find_processed = find_processed
         self._read_raw_header = read_header_from_ends if reads_ends_only else read_raw_header
         is_foreign = camera is not None and not has_rubin_headers(camera)
         self._numbers = SequenceNumberAssigner(camera, read_enqueued_raws) if camera and is_foreign else None
         self._numbers_lock = threading.Lock()
         self._shared_headers = SharedHeaders(camera) if camera and shares_headers and not is_foreign else None
-        self._filter = ArrivalFilter()
         self._watcher: BucketWatcher | None = None
         self._lock = threading.Lock()
         self.has_notifications = False
@@ -129,7 +128,6 @@ class BucketSource:
 
         Every call starts from the beginning. If the bucket is unavailable, the watcher retries and loses nothing.
         """
-        self._filter = ArrivalFilter()
         self.unannounced = UnannouncedRaws()
         watcher = BucketWatcher(self, asyncio.get_running_loop(), self._shared_headers)
         with self._lock:
@@ -147,17 +145,12 @@ class BucketSource:
                     self._watcher = None
             await watcher.stop()
 
-    def notify(self, body: bytes | str, *, presented_secret: str = "") -> NotificationReceipt:
+    def notify(self, body: bytes | str) -> NotificationReceipt:
         """Receive an S3 event notification. It may be called from any thread, and does not wait for objects to be read.
 
         If `arrivals` is not running, the notification is ignored. Nothing is lost, because `arrivals` first lists the bucket.
-
-        Parameters
-        ----------
-        presented_secret
-            The secret that was sent in the HTTP header of the notification.
         """
-        return notify_buckets([self], body, secret=self._secret, presented_secret=presented_secret)
+        return notify_buckets([self], body)
 
     @property
     def is_watching(self) -> bool:
@@ -189,7 +182,7 @@ class BucketSource:
         return inspected_object.header.select_by_uri(uri)
 
     def inspect(self, entry: ListedObject, *, may_share: bool = False) -> InspectedObject:
-        """Read the headers of a raw, or the content of a sidecar. A listed raw that is already processed is not read.
+        """Read the headers of a raw, or the content of a sidecar.
 
         With ``may_share``, a raw may get the header of its exposure instead.
 
@@ -202,9 +195,8 @@ class BucketSource:
         """
         uri = self.location.uri(entry.key)
         kind = classify_file(entry.key, self._camera)
-        is_listed_raw = entry.is_listed and kind is FileKind.RAW
-        if is_listed_raw and self._is_done and self._is_done(RawVersion(uri, entry.size_bytes or 0, entry.etag)):
-            return InspectedObject(entry, is_done=True)
+        if kind is FileKind.UNSUPPORTED:
+            return InspectedObject(entry, problem=UnsupportedFormatError(entry.key))
         try:
             if entry.size_bytes is None or not entry.etag:
                 entry = self._head_object(entry.key)
@@ -221,6 +213,8 @@ class BucketSource:
 
     def inspect_arrival(self, entry: ListedObject) -> InspectedObject:
         """Return the result of `inspect`, with a stack as a problem if its sub-frames are in the bucket too."""
+        if entry.is_processed:
+            return InspectedObject(entry)
         inspected = self.inspect(entry, may_share=True)
         lister = functools.partial(list_folder, self.location)
         keys = sample_neighbours(entry.key, self.location.path, lister, self._camera)
@@ -270,7 +264,7 @@ class BucketSource:
 
     def _make_arrivals(self, inspected_object: InspectedObject) -> list[Arrival]:
         uri, size = self.location.uri(inspected_object.entry.key), inspected_object.entry.size_bytes or 0
-        if inspected_object.is_done:
+        if inspected_object.entry.is_processed:
             return []
         if inspected_object.problem is not None:
             return [make_quarantine(uri, inspected_object.problem, size)]
@@ -281,9 +275,21 @@ class BucketSource:
             except SharedBeginError as problem:
                 return [make_quarantine(uri, problem, size)]
             fingerprint_text = raw.fingerprint_text
-            return self._filter.admit_all(raw, RawVersion(raw.uri, size, inspected_object.entry.etag, fingerprint_text))
+            return make_arrivals(raw, RawVersion(raw.uri, size, inspected_object.entry.etag, fingerprint_text))
         sensors = make_expected_sensors(uri, inspected_object.sensors or frozenset(), self._camera)
         return [] if sensors is None else [sensors]
+
+    def mark_processed(self, entries: list[ListedObject]) -> list[ListedObject]:
+        """Return some listed objects, with a mark on the raws that need not be read."""
+        if self._find_processed is None:
+            return entries
+        versions = {
+            entry: RawVersion(self.location.uri(entry.key), entry.size_bytes or 0, entry.etag)
+            for entry in entries
+            if classify_file(entry.key, self._camera) is FileKind.RAW
+        }
+        processed = self._find_processed(list(versions.values()))
+        return [replace(entry, is_processed=versions.get(entry) in processed) for entry in entries]
 
     def list_all(self) -> Iterator[ListedObject]:
         """List the whole bucket lazily, and yield its raws and sidecars, newest exposures first."""
@@ -312,11 +318,15 @@ class BucketSource:
         return max(interval_s / NEWEST_LISTINGS_PER_INTERVAL, min(POLL_S, interval_s))
 
 
-def notify_buckets(
-    buckets: Sequence[BucketSource], body: bytes | str, *, secret: str | None = None, presented_secret: str = ""
+def notify_buckets(buckets: Sequence[BucketSource], body: bytes | str) -> NotificationReceipt:
+    """Pass the records of a trusted notification to the buckets that watch their objects."""
+    return announce_objects(buckets, *parse_notification(body))
+
+
+def announce_objects(
+    buckets: Sequence[BucketSource], created: Sequence[ObjectCreated], receipt: NotificationReceipt
 ) -> NotificationReceipt:
-    """Pass the records of a notification to the buckets that watch their objects. The others count as ignored."""
-    created, receipt = parse_notification(body, secret=secret, presented_secret=presented_secret)
+    """Pass new objects to the buckets that watch them. Return the receipt, in which the others count as ignored."""
     if receipt.n_bad or receipt.n_refused:
         log.warning("bad notification records", n_bad=receipt.n_bad, n_refused=receipt.n_refused)
     taken: set[ObjectCreated] = set()
@@ -333,6 +343,20 @@ def has_object(uri: str) -> bool:
     with contextlib.suppress(NotFoundError):
         return bool(read_object(uri, length=1))
     return False
+
+
+def open_object(uri: str) -> Content:
+    """Return an object's bytes, or for a large one those of a temporary copy. Raises like `read_object`."""
+    location = parse_object_uri(uri)
+    with s3_errors("raw", uri):
+        response = client_for(location).get_object(Bucket=location.bucket, Key=location.path)
+        with contextlib.closing(response["Body"]) as body:
+            if response.get("ContentLength", 0) <= MAX_HELD_BYTES:
+                return bytes(body.read())
+            with tempfile.TemporaryFile(prefix="rapid-raw-") as file:
+                file.writelines(body.iter_chunks(CHUNK_BYTES))
+                file.flush()
+                return FileRanges(os.fdopen(os.dup(file.fileno()), "rb"))
 
 
 def read_object(uri: str, *, length: int | None = None) -> bytes:

@@ -30,12 +30,21 @@ _DAY_FOLDER = re.compile(r"(?:19|20)\d{6}/$")
 
 @dataclass(frozen=True)
 class ListedObject:
-    """An object in a bucket. ``is_listed`` is true if a listing returned it; it is false if a notification named it."""
+    """An object in a bucket.
+
+    Attributes
+    ----------
+    is_listed
+        Whether a listing has returned it. Otherwise a notification has named it.
+    is_processed
+        Whether it is a raw that has all its results.
+    """
 
     key: str
     size_bytes: int | None = None
     etag: str = ""
     is_listed: bool = False
+    is_processed: bool = False
 
 
 def list_all_objects(

@@ -12,7 +12,7 @@ from typing import Any, Protocol
 
 import structlog
 
-from rapid.base.runtime.progress import Progress, Stage
+from rapid.base.runtime.progress import Stage, StageProgress
 from rapid.definitions.exposure.naming import is_expected_sensors
 from rapid.errors import NotFoundError, RawError, Store, StoreError
 from rapid.outside.arrival.bucket_listing import (
@@ -59,13 +59,12 @@ N_THREADS = 16
 
 @dataclass(frozen=True)
 class InspectedObject:
-    """The result of reading an object: a raw's header, a sidecar's detector names, an error, or "already processed"."""
+    """The result of reading an object: a raw's header, a sidecar's detector names or an error; none for a processed raw."""
 
     entry: ListedObject
     header: RawHeader | None = None
     sensors: frozenset[str] | None = None
     problem: RawError | None = None
-    is_done: bool = False
 
 
 class WatchedBucket(Protocol):
@@ -87,6 +86,9 @@ class WatchedBucket(Protocol):
 
     def list_newest(self) -> list[ListedObject]:
         """Return the raws and sidecars of the newest exposures."""
+
+    def mark_processed(self, entries: list[ListedObject]) -> list[ListedObject]:
+        """Return some listed objects, with a mark on the raws that need not be read."""
 
     def inspect_arrival(self, entry: ListedObject) -> InspectedObject:
         """Read what the head needs of an object."""
@@ -117,7 +119,7 @@ class BucketWatcher:
         self._next_full_listing_s = 0.0
         self._next_newest_listing_s = time.monotonic() + source.newest_listing_interval_s
         self._has_listed_all = False
-        self._progress = Progress(Stage.LISTING, Store.RAWS, silence_s=MAX_RETRY_GAP_S)
+        self._progress = StageProgress(Stage.LISTING, Store.RAWS, silence_s=MAX_RETRY_GAP_S)
         self._wake = asyncio.Event()
 
     def add_from_thread(self, created: list[ObjectCreated]) -> None:
@@ -164,7 +166,7 @@ class BucketWatcher:
             self._listing_chunk = self._loop.run_in_executor(self._pool, self._list_next_chunk)
         if self._newest_listing is None and now_s >= self._next_newest_listing_s:
             self._next_newest_listing_s = now_s + self._source.newest_listing_interval_s
-            self._newest_listing = self._loop.run_in_executor(self._pool, self._source.list_newest)
+            self._newest_listing = self._loop.run_in_executor(self._pool, self._list_newest)
         for key in [key for key, due_s in self._retry_due_s.items() if due_s <= now_s]:
             del self._retry_due_s[key]
             self._notified_objects.setdefault(key, ListedObject(key))
@@ -200,6 +202,10 @@ class BucketWatcher:
         check, self._header_check = self._header_check, None
         return check.result()
 
+    def _list_newest(self) -> list[ListedObject]:
+        """Return the new objects of the newest exposures. This runs in a thread."""
+        return self._source.mark_processed([entry for entry in self._source.list_newest() if self._is_new(entry)])
+
     def _list_next_chunk(self) -> list[ListedObject]:
         """Return the next `CHUNK_SIZE` new objects of the full listing, or fewer at its end. This runs in a thread."""
         begin_s = time.monotonic()
@@ -213,9 +219,9 @@ class BucketWatcher:
                     if self._is_new(listed_object):
                         new_objects.append(listed_object)
                         if len(new_objects) >= CHUNK_SIZE:
-                            return new_objects
+                            return self._source.mark_processed(new_objects)
             self._full_listing = None
-            return new_objects
+            return self._source.mark_processed(new_objects)
         except BaseException:
             self._full_listing = None
             raise

@@ -12,12 +12,19 @@ from rapid.definitions.exposure.formats import parse_name
 from rapid.definitions.exposure.naming import is_expected_sensors
 from rapid.errors import EmptyRawError, RawError, TruncatedRawError
 
+UNSUPPORTED_ENDINGS = (
+    *(".3fr", ".arw", ".cr2", ".cr3", ".crw", ".dng", ".nef", ".nrw", ".orf", ".pef", ".raf", ".raw", ".rw2", ".srw"),
+    *(".avi", ".sbig", ".ser", ".spe", ".tif", ".tiff"),
+)
+"""Endings of other formats in which cameras save their data. JPEG and PNG are left out, because they are previews."""
+
 
 class FileKind(StrEnum):
     """The kind of a file, from its name."""
 
     RAW = "raw"
     EXPECTED_SENSORS = "expected_sensors"  # the JSON file that lists the detectors of an exposure
+    UNSUPPORTED = "unsupported"  # an image that cannot be read, and is reported as skipped
     OTHER = "other"
 
 
@@ -34,7 +41,9 @@ def classify_file(path: str, camera: Camera | None = None) -> FileKind:
         return FileKind.OTHER
     if is_expected_sensors(name):
         return FileKind.EXPECTED_SENSORS
-    return FileKind.RAW if parse_name(name, camera) is not None else FileKind.OTHER
+    if parse_name(name, camera) is not None:
+        return FileKind.RAW
+    return FileKind.UNSUPPORTED if name.lower().endswith(UNSUPPORTED_ENDINGS) else FileKind.OTHER
 
 
 class WriterState(StrEnum):

@@ -32,13 +32,14 @@ from watchdog.observers.api import BaseObserver
 
 from rapid.base.runtime.backoff import backoff_delay, wait_for_event
 from rapid.base.runtime.iterables import drop_repeats
-from rapid.base.runtime.progress import Progress, Stage
+from rapid.base.runtime.progress import Stage, StageProgress
 from rapid.base.runtime.tasks import cancel
 from rapid.definitions.camera.models import Camera
+from rapid.definitions.exposure.byte_ranges import FileRanges
+from rapid.definitions.exposure.compressed_files import MAX_HELD_BYTES
 from rapid.definitions.exposure.detector_files import split_uri
 from rapid.definitions.exposure.ignored_folders import is_ignored_folder
 from rapid.errors import ConfigurationError, NotFoundError, Retry, SharedBeginError, Store, StoreError
-from rapid.outside.arrival.arrival_filter import ArrivalFilter, make_expected_sensors, make_quarantine
 from rapid.outside.arrival.decide import FileAction, FileKind, FileState, SettleTimes, classify_file, decide_file
 from rapid.outside.arrival.exposure_numbers import EnqueuedRawsReader, SequenceNumberAssigner
 from rapid.outside.arrival.finder import ListingIntervals, RawFileFinder
@@ -50,7 +51,8 @@ from rapid.outside.arrival.inspect_file import (
     read_stat_signature,
 )
 from rapid.outside.arrival.link_folders import is_redundant_link
-from rapid.outside.arrival.models import Arrival, IsProcessedCheck, RawHeader
+from rapid.outside.arrival.messages import make_arrivals, make_expected_sensors, make_quarantine
+from rapid.outside.arrival.models import Arrival, ProcessedRawsFinder, RawHeader
 from rapid.outside.arrival.stacks import find_repetition, sample_neighbours
 from rapid.stores.results.network_folder import find_network_type
 
@@ -122,8 +124,8 @@ class DirectorySource:
         Times to wait for files to become complete.
     full_listing_interval_s
         Time between two full listings of the tree, which find any file that events and partial listings missed [s].
-    is_done
-        Whether a raw that predates the watcher has been processed; see `rapid.outside.arrival.source.open_source`.
+    find_processed
+        Selects the processed raws among those that predate the watcher; see `rapid.outside.arrival.source.open_source`.
     excluded_folders
         Output folders of Rapid Analysis itself. They are not searched for raws.
     read_enqueued_raws
@@ -137,7 +139,7 @@ class DirectorySource:
         camera: Camera | None = None,
         settle_times: SettleTimes | None = None,
         full_listing_interval_s: float = 30.0,
-        is_done: IsProcessedCheck | None = None,
+        find_processed: ProcessedRawsFinder | None = None,
         excluded_folders: Iterable[Path] = (),
         read_enqueued_raws: EnqueuedRawsReader | None = None,
     ) -> None:
@@ -145,9 +147,8 @@ class DirectorySource:
         self.camera = camera
         self.settle_times = settle_times or SettleTimes()
         self.full_listing_interval_s = full_listing_interval_s
-        self.is_done = is_done
+        self.find_processed = find_processed
         self.read_enqueued_raws = read_enqueued_raws
-        self.filter = ArrivalFilter()
         # Both are resolved, because either path may contain a symbolic link.
         resolved_root, resolved_folders = root.resolve(), [folder.resolve() for folder in excluded_folders]
         self.excluded_prefixes = tuple(
@@ -166,7 +167,6 @@ class DirectorySource:
         StoreError
             Raised if the directory cannot be created.
         """
-        self.filter = ArrivalFilter()
         watcher = _DirectoryWatcher(self)
         try:
             await watcher.start()
@@ -213,7 +213,7 @@ class _DirectoryWatcher:
             ),
             excluded_folders=source.excluded_prefixes,
             pending=self._pending,
-            is_done=source.is_done,
+            find_processed=source.find_processed,
             on_found=self._wake_after_listing,
         )
         self._exposure_numbers = (
@@ -222,7 +222,7 @@ class _DirectoryWatcher:
         self._batch_size = 1
         """Number of files to check next. It starts at one and doubles, so that the newest raw is delivered without delay."""
         self._readers = ThreadPoolExecutor(N_NETWORK_READERS, thread_name_prefix="read")
-        self._progress = Progress(Stage.LISTING, Store.RAWS)
+        self._progress = StageProgress(Stage.LISTING, Store.RAWS)
         self._is_on_network = False
         self._wake = asyncio.Event()
         self._has_listed = asyncio.Event()
@@ -416,15 +416,13 @@ class _DirectoryWatcher:
                 raw = self._exposure_numbers.assign(snapshot.header) if self._exposure_numbers else snapshot.header
             except SharedBeginError as problem:
                 return [make_quarantine(path, problem, snapshot.stat_signature.size_bytes)]
-            return self._source.filter.admit_all(
-                raw, make_raw_version(raw.uri, snapshot.stat_signature, snapshot.fingerprint_text)
-            )
+            return make_arrivals(raw, make_raw_version(raw.uri, snapshot.stat_signature, snapshot.fingerprint_text))
         sensors = make_expected_sensors(path, snapshot.sensors or frozenset(), self._source.camera)
         return [] if sensors is None else [sensors]
 
 
-def read_file(path: str) -> bytes:
-    """Return a file's bytes.
+def read_file(path: str) -> bytes | FileRanges:
+    """Return a file's bytes, or for a large file an object that reads ranges of them.
 
     Raises
     ------
@@ -434,7 +432,8 @@ def read_file(path: str) -> bytes:
         Raised if it cannot be read.
     """
     try:
-        return Path(path).read_bytes()
+        file = Path(path)
+        return file.read_bytes() if file.stat().st_size <= MAX_HELD_BYTES else FileRanges(file.open("rb"))
     except (FileNotFoundError, NotADirectoryError) as error:
         raise NotFoundError("raw", path) from error
     except IsADirectoryError as error:

@@ -114,7 +114,7 @@ class _NightNumbers:
     """The sequence numbers in use in one night, and the raws that have them."""
 
     raws_by_seq_num: dict[int, dict[int | None, _NumberedRaw]] = field(default_factory=dict)
-    """The raws of each exposure, by detector. There are none if an earlier release has stored no fingerprints."""
+    """The raws of each exposure, by detector. There are none if no fingerprints are stored."""
     raws_by_start: dict[str, dict[int, _NumberedRaw]] = field(default_factory=dict)
     """By the second of the start, which has 19 characters."""
     raws_by_pixels: dict[str, dict[int, _NumberedRaw]] = field(default_factory=dict)

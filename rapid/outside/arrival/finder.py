@@ -15,20 +15,23 @@ from dataclasses import dataclass
 
 import structlog
 
-from rapid.base.runtime.progress import Progress, Stage
+from rapid.base.runtime.progress import Stage, StageProgress
 from rapid.definitions.camera.models import Camera
 from rapid.errors import Store
 from rapid.outside.arrival.decide import FileKind, classify_file
 from rapid.outside.arrival.decided_files import DecidedFiles
 from rapid.outside.arrival.inspect_file import make_raw_version, make_stat_signature
 from rapid.outside.arrival.listing_cost import ListingDurationEstimator
-from rapid.outside.arrival.models import IsProcessedCheck
+from rapid.outside.arrival.models import ProcessedRawsFinder
 from rapid.outside.arrival.newest_first import NewestFirstFileIterator
 
 log = structlog.get_logger()
 
 MAX_QUEUED_FILES = 64
 """Maximum number of files queued for a check. Checking them takes 0.2 s, so a newer file waits no longer than that."""
+
+MAX_LOOKED_UP_FILES = 256
+"""Maximum number of older files that are looked up in the index of raws together, which is about one exposure of LSSTCam."""
 
 MAX_LISTING_TIME_FRACTION = 0.02
 """Maximum fraction of the time spent on listing while file system events report every new raw."""
@@ -71,8 +74,8 @@ class RawFileFinder:
         Output folders of Rapid Analysis itself, each with a trailing slash. They are not searched.
     pending
         Files that the caller is handling already.
-    is_done
-        Whether a raw from before the start of the finder has been processed. Called in the finder's thread.
+    find_processed
+        Selects the processed raws among those from before the start of the finder. Called in the finder's thread.
     on_found
         Called in the finder's thread when the empty queue gets a file, and when a full listing has ended.
 
@@ -90,7 +93,7 @@ class RawFileFinder:
         *,
         excluded_folders: tuple[str, ...] = (),
         pending: Container[str] = (),
-        is_done: IsProcessedCheck | None = None,
+        find_processed: ProcessedRawsFinder | None = None,
         on_found: Callable[[], None],
     ) -> None:
         self.decided: DecidedFiles = DecidedFiles(lambda folder: self._tree.skip_until_changed(folder))
@@ -101,9 +104,13 @@ class RawFileFinder:
         self._camera = camera
         self._intervals = intervals
         self._pending = pending
-        self._is_done = is_done
+        self._find_processed = find_processed
         self._on_found = on_found
         self._files_to_check: deque[str] = deque()
+        self._older_files: dict[str, os.stat_result] = {}
+        """Listed files from before the start, which may have been processed."""
+        self._n_looked_up = 1
+        """Number of them to look up next. It doubles, so that the newest raw waits for no others."""
         self._notified_folders: deque[str] = deque()
         self._condition = threading.Condition()
         self._is_stopped = False
@@ -117,7 +124,7 @@ class RawFileFinder:
         self._full_listing_start_s = time.monotonic()
         self._next_full_listing_s = float("inf")
         self._refresh_cost, self._full_cost = ListingDurationEstimator(), ListingDurationEstimator()
-        self._progress = Progress(Stage.LISTING, Store.RAWS, silence_s=math.inf)
+        self._progress = StageProgress(Stage.LISTING, Store.RAWS, silence_s=math.inf)
         self._thread = threading.Thread(target=self._run, name="find-raws", daemon=True)
 
     def start(self) -> None:
@@ -165,19 +172,42 @@ class RawFileFinder:
     def _step(self) -> None:
         path = self._list_next()
         if path is None:
+            self._look_up_older_files()
             if self._next_full_listing_s == float("inf"):  # the full listing has ended
                 now_s = time.monotonic()
                 cost_s = self._full_cost.record_and_estimate_s(duration_s=now_s - self._full_listing_start_s)
                 self._next_full_listing_s = now_s + max(self._full_interval_s, cost_s / MAX_POLLING_TIME_FRACTION)
                 self._on_found()
             self._wait_while(lambda: True)
-        elif self._needs_check(path):
-            self._wait_while(lambda: len(self._files_to_check) >= MAX_QUEUED_FILES)
-            with self._condition:
-                self._files_to_check.append(path)
-                is_first = len(self._files_to_check) == 1
-            if is_first:
-                self._on_found()
+        elif status := self._find_change(path):
+            # Only files older than the finder can be skipped as processed: a later one is new or was rewritten.
+            if status.st_mtime_ns < self._start_ns:
+                self._older_files[path] = status
+            else:
+                self._queue_for_check(path, status)
+            if len(self._older_files) >= self._n_looked_up:
+                self._n_looked_up = min(2 * self._n_looked_up, MAX_LOOKED_UP_FILES)
+                self._look_up_older_files()
+
+    def _look_up_older_files(self) -> None:
+        files, self._older_files = self._older_files, {}
+        versions = {path: make_raw_version(path, make_stat_signature(status)) for path, status in files.items()}
+        raws = [version for path, version in versions.items() if classify_file(path, self._camera) is FileKind.RAW]
+        processed = self._find_processed(raws) if self._find_processed and raws else ()
+        for path, status in files.items():
+            if versions[path] in processed:
+                self.decided.add(path, make_stat_signature(status))
+            else:
+                self._queue_for_check(path, status)
+
+    def _queue_for_check(self, path: str, status: os.stat_result) -> None:
+        self._poll_if_event_missed(path, status.st_ctime_ns)
+        self._wait_while(lambda: len(self._files_to_check) >= MAX_QUEUED_FILES)
+        with self._condition:
+            self._files_to_check.append(path)
+            is_first = len(self._files_to_check) == 1
+        if is_first:
+            self._on_found()
 
     def _list_next(self) -> str | None:
         """Make the listings that are due, and return the next file."""
@@ -239,33 +269,24 @@ class RawFileFinder:
         for folder in folders:
             self._tree.list_now(folder)
 
-    def _needs_check(self, path: str) -> bool:
-        """Whether a listed file must be checked."""
+    def _find_change(self, path: str) -> os.stat_result | None:
+        """Return the status of a listed raw or sidecar, if it is new or has changed."""
         if path in self._pending:
-            return False
+            return None
         try:
             status = os.stat(path)  # noqa: PTH116 - os.stat is faster than pathlib, and this runs for every file
         except OSError:
             if len(self._inaccessible) < MAX_INACCESSIBLE_PATHS and _is_inaccessible(path):
                 self._inaccessible[path] = None
-            return False
+            return None
         if stat.S_ISDIR(status.st_mode):
             # It was listed as a broken link whose folder has appeared since, so its parent must be listed again.
             self._notified_folders.append(path.rpartition("/")[0])
-            return False
+            return None
         stat_signature = make_stat_signature(status)
         if not stat.S_ISREG(status.st_mode) or self.decided.is_unchanged(path, stat_signature):
-            return False
-        kind = classify_file(path, self._camera)
-        if kind is FileKind.OTHER:
-            return False
-        # Only files older than the finder can be skipped as processed: a later one is new or was rewritten.
-        predates_start = kind is FileKind.RAW and stat_signature.modified_ns < self._start_ns
-        if predates_start and self._is_done and self._is_done(make_raw_version(path, stat_signature)):
-            self.decided.add(path, stat_signature)
-            return False
-        self._poll_if_event_missed(path, status.st_ctime_ns)
-        return True
+            return None
+        return None if classify_file(path, self._camera) is FileKind.OTHER else status
 
     def _poll_if_event_missed(self, path: str, changed_ns: int) -> None:
         """Switch to frequent listings if this file had no event, as happens behind a link or when another host writes."""

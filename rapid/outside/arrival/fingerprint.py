@@ -42,7 +42,7 @@ class Fingerprint:
     header_digest
         Digest of the header values on which the results depend.
     end_bytes_digest
-        Digest of the file's first and last bytes. Earlier releases stored only this digest, so it is needed to recognise
+        Digest of the file's first and last bytes. Some stored raws have only this digest, so it is needed to recognise
         the raws that they processed.
     n_pixels
         Number of pixels in the file's images; 0 if it is unknown.
@@ -86,7 +86,7 @@ class Fingerprint:
 
     @classmethod
     def from_text(cls, text: str) -> "Fingerprint | None":
-        """Parse the output of `to_text`. Return None for other text, as stored for S3 objects and by earlier releases."""
+        """Parse the output of `to_text`. Return None for other text, such as an S3 object's tag or a single digest."""
         parts = text.split("|")
         if len(parts) not in {4, 5, 6, 7}:
             return None
@@ -119,7 +119,7 @@ class Fingerprint:
 
 
 def is_same_content(fingerprint_text: str, other_text: str) -> bool:
-    """Return whether two stored fingerprints show the same content. Either may be an earlier release's single digest."""
+    """Return whether two stored fingerprints show the same content. Either may be a single digest."""
     first, second = Fingerprint.from_text(fingerprint_text), Fingerprint.from_text(other_text)
     if first is not None and second is not None:
         return first == second

@@ -11,7 +11,7 @@ from functools import partial
 from pathlib import Path
 
 from rapid.definitions.camera.models import Camera
-from rapid.errors import RawError, TruncatedRawError, UnreadableRawError
+from rapid.errors import RawError, TruncatedRawError, UnreadableRawError, UnsupportedFormatError
 from rapid.outside.arrival.decide import FileKind, WriterState
 from rapid.outside.arrival.models import RawHeader, RawVersion
 from rapid.outside.arrival.range_reader import RangedBytes, read_numbered_header, read_sidecar
@@ -97,8 +97,8 @@ def find_writer(descriptor: int) -> WriterState:
     return WriterState.GONE
 
 
-def inspect_file(path: str, *, kind: FileKind, camera: Camera | None) -> FileSnapshot | None:
-    """Return the state of a file; None if it does not exist or is not a regular file."""
+def inspect_file(path: str, *, kind: FileKind, camera: Camera | None, unpacks: bool = True) -> FileSnapshot | None:
+    """Return the state of a file; None if it does not exist or is not a regular file. See `read_raw_header` for ``unpacks``."""
     try:
         # Without O_NONBLOCK, opening a FIFO of that name would block for ever.
         descriptor = os.open(path, os.O_RDONLY | os.O_NONBLOCK | os.O_CLOEXEC)
@@ -109,12 +109,17 @@ def inspect_file(path: str, *, kind: FileKind, camera: Camera | None) -> FileSna
         if not stat.S_ISREG(status.st_mode):
             return None
         writer = find_writer(descriptor)
-        header, sensors, problem, fingerprint_text = None, None, None, ""
+        header, sensors, fingerprint_text = None, None, ""
+        problem: RawError | None = None
         try:
             if kind is FileKind.RAW:
                 number = partial(number_by_file_time, Path(path), status)
-                header = read_numbered_header(_open_ranges(descriptor, status), number, uri=path, camera=camera)
+                header = read_numbered_header(
+                    _open_ranges(descriptor, status), number, uri=path, camera=camera, unpacks=unpacks
+                )
                 fingerprint_text = header.fingerprint_text
+            elif kind is FileKind.UNSUPPORTED:
+                problem = UnsupportedFormatError(path)
             else:
                 sensors = read_sidecar(_open_ranges(descriptor, status))
         except RawError as error:

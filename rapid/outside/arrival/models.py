@@ -1,9 +1,9 @@
 """Messages of the file watcher: a raw arrived, the sensors of an exposure are known, or a raw cannot be read.
 
-No raw is dropped silently: every new one gives a `RawArrived` or a `RawQuarantined`.
+No raw is dropped silently: every new or changed file gives a `RawArrived` or a `RawQuarantined`.
 """
 
-from collections.abc import Callable
+from collections.abc import Callable, Collection, Sequence
 from dataclasses import dataclass, field, replace
 from datetime import datetime
 from typing import Any
@@ -33,6 +33,8 @@ class RawHeader:
         None for most objects in a bucket, where the ETag is used to detect changes.
     has_unwritten_pixels
         Whether its pixels seem to be still missing, although the file has its full length.
+    has_stand_in_fingerprint
+        Whether its fingerprint has only one sample, which shows the same pixels only in files of the same format.
     is_night_from_file_time
         Whether its observing day is that of the file's modification time, because neither header nor path has a date.
     is_shared
@@ -47,6 +49,7 @@ class RawHeader:
     has_unwritten_pixels: bool = False
     is_night_from_file_time: bool = False
     is_shared: bool = False
+    has_stand_in_fingerprint: bool = False
 
     @property
     def has_stand_in_id(self) -> bool:
@@ -122,7 +125,7 @@ class RawArrived(_ArrivalMessage):
     name: RawName | None = Field(default=None, description="The values parsed from its file name.")
     size_bytes: int = Field(gt=0)
     replaces: str | None = Field(
-        default=None, description="URI of an earlier raw of the same detector and exposure with other content."
+        default=None, description="URI of an earlier raw with other content, once `KeptRaws` has compared them."
     )
     arrived_at: datetime = Field(description="Time at which the raw was found to be complete [UTC].")
     arrived_monotonic_s: float = Field(
@@ -155,14 +158,13 @@ class RawQuarantined(_ArrivalMessage):
 
 
 class HeaderCorrected(_ArrivalMessage):
-    """A raw counts again: its own header was read because the CCDs disagree, or the file that it copies is gone."""
+    """A raw counts again, because the CCDs disagree and its own header was read."""
 
     exposure_id: int
     header: SkipValidation[RawHeader] = Field(exclude=True, repr=False)
-    content: SkipValidation[RawVersion | None] = Field(default=None, exclude=True, repr=False)
 
 
 Arrival = RawArrived | ExpectedSensors | RawQuarantined | HeaderCorrected
 
-IsProcessedCheck = Callable[[RawVersion], bool]
-"""Function that says whether this version of a raw has been processed and can be skipped. Thread-safe; never raises."""
+ProcessedRawsFinder = Callable[[Sequence[RawVersion]], Collection[RawVersion]]
+"""Function that returns those of some listed raws that have been processed. It is thread-safe, and never raises."""

@@ -1,30 +1,12 @@
 """Sample the pixels of an image that ``fpack`` has compressed, so that it is recognised as the raw that it was."""
 
-import io
 import warnings
 from collections.abc import Sequence
 from typing import Any
 
+from rapid.definitions.exposure.byte_ranges import ContentFile
 from rapid.definitions.exposure.fits_header import Hdu
 from rapid.outside.arrival.fingerprint import sample_pixels
-
-
-class _RangeFile(io.RawIOBase):
-    """A file that reads only the requested ranges of some bytes."""
-
-    def __init__(self, data: Any) -> None:
-        self._data, self._position = data, 0
-
-    def seek(self, offset: int, whence: int = io.SEEK_SET) -> int:
-        """Move to a position, and return it."""
-        self._position = offset + (0, self._position, len(self._data))[whence]
-        return self._position
-
-    def read(self, size: int = -1) -> bytes:
-        """Return the next bytes."""
-        content = bytes(self._data[self._position : None if size < 0 else self._position + size])
-        self._position += len(content)
-        return content
 
 
 def sample_unpacked_pixels(data: Any, images: Sequence[Hdu]) -> list[bytes]:
@@ -53,7 +35,7 @@ def sample_unpacked_pixels(data: Any, images: Sequence[Hdu]) -> list[bytes]:
     try:
         with (
             warnings.catch_warnings(action="ignore"),
-            fits.open(_RangeFile(data), do_not_scale_image_data=True) as hdus,
+            fits.open(ContentFile(data), do_not_scale_image_data=True) as hdus,
         ):
             return sample_pixels(read, [Hdu(0, {}, 0, height * row_bytes)])
     except Exception:  # noqa: BLE001 - astropy's errors have no common class, and the raw's job reports any damage

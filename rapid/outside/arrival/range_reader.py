@@ -16,10 +16,22 @@ from rapid.base.runtime.guard import PluginError
 from rapid.base.text.json_text import JsonLimitError, describe_json_error, load_json
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.camera.store import load_camera
+from rapid.definitions.exposure.byte_ranges import ByteRanges
+from rapid.definitions.exposure.card_parsing import check_image_size
 from rapid.definitions.exposure.common_keys import has_rubin_headers
-from rapid.definitions.exposure.compressed_files import MAX_DECOMPRESSED_BYTES, DecompressedRanges, is_compressed
+from rapid.definitions.exposure.compressed_files import (
+    MAX_DECOMPRESSED_BYTES,
+    XISF_SIGNATURE,
+    is_compressed,
+)
 from rapid.definitions.exposure.detector_files import stand_in_uri
-from rapid.definitions.exposure.fits_header import BLOCK_BYTES, find_first_extension, find_last_extension
+from rapid.definitions.exposure.fits_header import (
+    BLOCK_BYTES,
+    Hdu,
+    find_first_extension,
+    find_last_extension,
+    open_ranges,
+)
 from rapid.definitions.exposure.formats import FITS, choose_format, read_guarded
 from rapid.definitions.exposure.naming import parse_expected_sensors
 from rapid.definitions.exposure.processed_files import count_processing_indications
@@ -32,7 +44,7 @@ from rapid.errors import (
     TruncatedRawError,
     UndatedRawError,
 )
-from rapid.outside.arrival.fingerprint import Fingerprint, has_unwritten_pixels, sample_pixels
+from rapid.outside.arrival.fingerprint import SAMPLE_BYTES, Fingerprint, has_unwritten_pixels, sample_pixels
 from rapid.outside.arrival.models import RawHeader
 from rapid.outside.arrival.packed_images import sample_unpacked_pixels
 from rapid.outside.arrival.segment_count import check_segments, count_segments
@@ -56,6 +68,19 @@ MAX_RAW_BYTES = 1 << 32
 
 MAX_KEPT_CARDS = 2500
 """Maximum number of header cards kept per raw for choosing its pipeline. It limits memory; LSSTCam has 150 cards."""
+
+
+class _FetchedRanges(ByteRanges):
+    """The bytes of a file or object, without reading ahead."""
+
+    def __init__(self, size: int, fetch: Callable[[int, int], bytes]) -> None:
+        self.size, self._fetch = size, fetch
+
+    def fetch(self, offset: int, length: int) -> bytes:
+        """Return a range. Raise `TruncatedRawError` if the file has become shorter."""
+        if len(data := self._fetch(offset, length)) < length:
+            raise TruncatedRawError("the file became shorter while it was read", wanted_bytes=offset + length)
+        return data
 
 
 class RangedBytes:
@@ -108,15 +133,19 @@ class RangedBytes:
 
     def switch_to_decompressed(self) -> None:
         """Switch to the decompressed content of a file that was compressed as a whole."""
-        fetch, size = self._fetch, self._size
-        decompressed = DecompressedRanges(lambda offset, length: fetch(offset, min(length, size - offset)))
-        self._size, self._fetch, self._chunk_offset, self._chunk = decompressed.size, decompressed.fetch, 0, b""
+        content = open_ranges(_FetchedRanges(self._size, self._fetch))
+        self._read_ahead_bytes = 0  # Reading beyond the header would unpack the pixels.
+        self._size, self._chunk_offset, self._chunk = len(content), 0, b""
+        self._fetch = lambda offset, length: bytes(content[offset : offset + length])
 
 
-def read_raw_header(data: RangedBytes, *, uri: str, camera: Camera | None, with_fingerprint: bool = False) -> RawHeader:
+def read_raw_header(
+    data: RangedBytes, *, uri: str, camera: Camera | None, with_fingerprint: bool = False, unpacks: bool = True
+) -> RawHeader:
     """Read the identity and header values of a raw, and check that the file is as long as its headers say.
 
-    With ``with_fingerprint``, samples of the pixels are read too.
+    With ``with_fingerprint``, samples of the pixels are read too. Unless it ``unpacks``, a file that is compressed as a whole
+    then gets only a stand-in for its fingerprint; see `RawHeader.has_stand_in_fingerprint`.
 
     Raises
     ------
@@ -124,11 +153,16 @@ def read_raw_header(data: RangedBytes, *, uri: str, camera: Camera | None, with_
         Raised if the raw is invalid; the subclass names the fault.
     """
     with as_raw_errors():
-        return _read_header(data, uri, camera, with_fingerprint=with_fingerprint)
+        return _read_header(data, uri, camera, with_fingerprint=with_fingerprint, unpacks=unpacks)
 
 
 def read_numbered_header(
-    data: RangedBytes, number: Callable[[Camera], tuple[int, int]], *, uri: str, camera: Camera | None
+    data: RangedBytes,
+    number: Callable[[Camera], tuple[int, int]],
+    *,
+    uri: str,
+    camera: Camera | None,
+    unpacks: bool = True,
 ) -> RawHeader:
     """Read a raw as `read_raw_header` does, with its fingerprint, and give it an id if its header has none of its own.
 
@@ -136,13 +170,13 @@ def read_numbered_header(
     ``number`` returns the observing day and the sequence number of the moment at which the file was written.
     """
     try:
-        raw = read_raw_header(copy(data), uri=uri, camera=camera, with_fingerprint=True)
+        raw = read_raw_header(copy(data), uri=uri, camera=camera, with_fingerprint=True, unpacks=unpacks)
     except UndatedRawError as error:
         camera = camera or load_camera(error.camera)
         file_day_obs, seq_num = number(camera)
         stated_day_obs = error.day_obs or find_night_in_path(Path(uri))
         uri = stand_in_uri(uri, stated_day_obs or file_day_obs, seq_num)
-        raw = read_raw_header(data, uri=uri, camera=camera, with_fingerprint=True)
+        raw = read_raw_header(data, uri=uri, camera=camera, with_fingerprint=True, unpacks=unpacks)
         if len(camera.detectors) > 1 and not raw.parts:
             raise  # nothing says which files belong to one exposure
         return replace(raw, is_night_from_file_time=stated_day_obs is None)
@@ -191,7 +225,13 @@ def read_header_from_ends(data: RangedBytes, *, uri: str, camera: Camera | None)
 
 
 def _read_header(
-    data: RangedBytes, uri: str, camera: Camera | None, *, with_fingerprint: bool, checks_segments: bool = True
+    data: RangedBytes,
+    uri: str,
+    camera: Camera | None,
+    *,
+    with_fingerprint: bool,
+    checks_segments: bool = True,
+    unpacks: bool = True,
 ) -> RawHeader:
     check_name(uri)
     if len(data) == 0:
@@ -199,13 +239,17 @@ def _read_header(
     _check_size(len(data), MAX_RAW_BYTES)
     raw_format = choose_format(uri, camera)
     content: Any = data
+    stored = None
     if raw_format.reads_whole or is_compressed(data):
         _check_size(len(data), MAX_DECOMPRESSED_BYTES)
     if raw_format.reads_whole:
         content = data.read_all()
     elif is_compressed(data):
+        stored = copy(data)
         data.switch_to_decompressed()
     metadata = read_guarded(raw_format, content, uri=uri, camera=camera)
+    for image in metadata.images:
+        check_image_size(*image.axis_lengths[:2])
     if "RAWSHA" in metadata.header and not metadata.info.is_master:
         raise ProcessedCopyError("it is an output of Rapid Analysis")
     raw_camera = camera or load_camera(metadata.info.camera)
@@ -219,10 +263,16 @@ def _read_header(
     raw = RawHeader(uri=uri, info=metadata.info, header=header, parts=detector_raws)
     if not with_fingerprint:
         return raw
-    end_bytes = data[:END_BYTES] + data[-END_BYTES:]
+
+    is_stand_in = False
+    if stored is not None and not unpacks and metadata.images:
+        samples, end_bytes, is_stand_in = [_sample_packed_pixels(stored, data, metadata.images[0])], b"", True
+    else:
+        samples = sample_pixels(data.__getitem__, metadata.images)
+        end_bytes = data[:END_BYTES] + data[-END_BYTES:]
     # For formats other than FITS the position of the pixels is unknown, so sample the file's first and last bytes.
-    samples = sample_pixels(data.__getitem__, metadata.images) or [end_bytes]
-    images = () if has_rubin_headers(raw_camera) else metadata.images
+    samples = samples or [end_bytes]
+    images = () if is_stand_in or has_rubin_headers(raw_camera) else metadata.images
     is_unwritten = bool(images) and has_unwritten_pixels(samples, images[-1])
     return replace(
         raw,
@@ -235,7 +285,15 @@ def _read_header(
             unpacked_samples=[] if is_unwritten else sample_unpacked_pixels(data, images),
         ),
         has_unwritten_pixels=is_unwritten,
+        has_stand_in_fingerprint=is_stand_in,
     )
+
+
+def _sample_packed_pixels(stored: RangedBytes, content: RangedBytes, image: Hdu) -> bytes:
+    """Return bytes of a compressed file that depend only on its pixels, and that cost nearly nothing to read."""
+    if stored[: len(XISF_SIGNATURE)] == XISF_SIGNATURE:
+        return stored[-SAMPLE_BYTES:]
+    return content[image.data_offset : image.data_offset + SAMPLE_BYTES]
 
 
 def _truncate_header(header: Mapping[str, Any]) -> dict[str, Any]:
@@ -260,7 +318,8 @@ def check_name(uri: str) -> None:
 def _check_size(size_bytes: int, max_bytes: int) -> None:
     if size_bytes > max_bytes:
         raise CorruptRawError(
-            f"{size_bytes / 1e9:.1f} GB: no raw is larger than {max_bytes / 1e9:.1f} GB", size_bytes=size_bytes
+            f"a file of {size_bytes / 2**30:.2f} GiB is too large; the limit is {max_bytes >> 30} GiB",
+            size_bytes=size_bytes,
         )
 
 

@@ -14,9 +14,9 @@ from dataclasses import dataclass
 from functools import cache, lru_cache
 from pathlib import Path
 
-from rapid.base.text.checksums import sha256_hex
 from rapid.base.text.locations import split_locations
 from rapid.definitions.camera.models import Camera
+from rapid.definitions.exposure.byte_ranges import Content, compute_checksum
 from rapid.definitions.exposure.common_keys import has_rubin_headers
 from rapid.definitions.exposure.detector_files import extract_file_name, split_uri
 from rapid.definitions.exposure.formats import parse_name
@@ -37,7 +37,7 @@ from rapid.outside.arrival.models import RawHeader
 from rapid.outside.arrival.newest_first import NewestFirstFileIterator
 from rapid.outside.arrival.range_reader import END_BYTES
 from rapid.outside.arrival.raw_relation import RawRelation, compare_raws, restore_version
-from rapid.outside.arrival.source import open_source, read_raw, read_whole_file, select_detector
+from rapid.outside.arrival.source import open_raw, open_source, read_whole_file, select_detector
 from rapid.stores.products.s3 import is_s3_uri
 from rapid.stores.products.store import url_to_path
 from rapid.stores.results.models import DetectorResult
@@ -87,11 +87,11 @@ class KnownRaw:
         """Return its URI in another file, with the fragment that selects its detector or gives its number."""
         return file + self.uri.removeprefix(split_uri(self.uri)[0])
 
-    def is_plainly_in(self, data: bytes) -> bool:
+    def is_plainly_in(self, data: Content) -> bool:
         """Return whether the bytes at its URI need no closer look: they have its ends, or only its name identifies it."""
         if self.version is None or not self.version.fingerprint:
             return self.version is not None or self.result is None
-        digest = hash_end_bytes(data[:END_BYTES] + data[-END_BYTES:])
+        digest = hash_end_bytes(bytes(data[:END_BYTES]) + data[-END_BYTES:])
         return len(data) == self.version.size_bytes and is_same_content(digest, self.version.fingerprint)
 
 
@@ -200,7 +200,7 @@ class RawLocator:
     def _read_record(self, exposure_id: int) -> EnqueuedRaws:
         return EnqueuedRawStore(self._results.engine).get(self._camera.name, exposure_id)
 
-    def read(self, raw: KnownRaw) -> tuple[str, bytes]:
+    def read(self, raw: KnownRaw) -> tuple[str, Content]:
         """Return the present URI of a raw, and its bytes. Raises like `rapid.outside.arrival.source.read_raw`."""
         with contextlib.suppress(NotFoundError):
             data = read_whole_file(raw.file)
@@ -359,7 +359,7 @@ def _hash_ends(file: str, size_bytes: int, _version: object) -> str:
 
 @lru_cache(maxsize=N_CACHED_HEADERS)
 def _read_checksum(uri: str, _version: object) -> str:
-    return sha256_hex(read_raw(uri))
+    return compute_checksum(open_raw(uri))
 
 
 def _to_file(uri: str) -> str:

@@ -37,6 +37,11 @@ class RawRelation(StrEnum):
         return self in {RawRelation.DUPLICATE, RawRelation.TOUCHED, RawRelation.HEADER_UPDATE, RawRelation.REDATED}
 
     @property
+    def is_overruled(self) -> bool:
+        """Whether the earlier raw still counts, although the later one has other pixels."""
+        return self in {RawRelation.PROCESSED_COPY, RawRelation.SUPERSEDED}
+
+    @property
     def outdates_results(self) -> bool:
         """Whether the results of the earlier raw must be made again."""
         return self in {RawRelation.HEADER_UPDATE, RawRelation.REDATED, RawRelation.ORIGINAL, RawRelation.REPLACEMENT}
@@ -72,7 +77,7 @@ def restore_version(stored: StoredRawVersion, similar_uri: str, *, default_uri: 
     """Return a recorded raw. If only a digest of its URI is stored, that is compared with the forms of a similar one."""
     plain = uncompressed_uri(similar_uri)
     forms = (similar_uri, plain, *compressed_uris(plain))
-    # Earlier releases included the fragments of the URI in its digest.
+    # A stored digest may include the fragments of the URI.
     candidates = (uri for uri in forms if stored.uri_digest in {hash_uri(split_uri(uri)[0]), hash_uri(uri)})
     uri = stored.uri or next(candidates, default_uri)
     return RawVersion(uri, stored.size_bytes, stored.version_tag, stored.fingerprint)

@@ -1,13 +1,13 @@
 """Skip the raws of nights before a given one, for a watched folder or bucket that also holds old data."""
 
-from collections.abc import AsyncGenerator, AsyncIterator, Callable
+from collections.abc import AsyncGenerator, AsyncIterator, Callable, Sequence
 from datetime import UTC, datetime, timedelta
 
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.formats import parse_name
 from rapid.definitions.exposure.ids import exposure_id_to_day_obs
 from rapid.outside.arrival.exposure_numbers import EnqueuedRawsReader
-from rapid.outside.arrival.models import Arrival, IsProcessedCheck, RawHeader, RawVersion
+from rapid.outside.arrival.models import Arrival, ProcessedRawsFinder, RawHeader, RawVersion
 from rapid.outside.arrival.source import RawSource
 
 MAX_CATCH_UP_NIGHTS = 2
@@ -31,14 +31,18 @@ def follow_current_night(
     return lambda: max(first_night, night_before(MAX_CATCH_UP_NIGHTS))
 
 
-def skip_older(is_done: IsProcessedCheck, camera: Camera, get_oldest_night: Callable[[], int]) -> IsProcessedCheck:
-    """Return ``is_done``, extended so that the file watcher does not even open files whose names show an older night."""
+def skip_older(
+    find_processed: ProcessedRawsFinder, camera: Camera, get_oldest_night: Callable[[], int]
+) -> ProcessedRawsFinder:
+    """Extend ``find_processed``, so that the file watcher does not even open files whose names show an older night."""
 
-    def is_skipped(version: RawVersion) -> bool:
-        name = parse_name(version.uri, camera)
-        return _is_older(name.exposure_id if name else None, get_oldest_night()) or is_done(version)
+    def find_skipped(versions: Sequence[RawVersion]) -> set[RawVersion]:
+        night = get_oldest_night()
+        names = {version: parse_name(version.uri, camera) for version in versions}
+        older = {version for version, name in names.items() if name and _is_older(name.exposure_id, night)}
+        return {*older, *find_processed([version for version in versions if version not in older])}
 
-    return is_skipped
+    return find_skipped
 
 
 class RecentNightsSource:

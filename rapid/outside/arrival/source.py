@@ -9,14 +9,15 @@ from typing import Any, Protocol
 
 from rapid.base.text.locations import split_locations
 from rapid.definitions.camera.models import Camera
+from rapid.definitions.exposure.byte_ranges import Content
 from rapid.definitions.exposure.detector_files import extract_hdus, split_uri
 from rapid.errors import HeaderError, NotFoundError
-from rapid.outside.arrival.bucket import BucketSource, notify_buckets, read_object
+from rapid.outside.arrival.bucket import BucketSource, notify_buckets, open_object
 from rapid.outside.arrival.compressed_copies import compressed_uris
 from rapid.outside.arrival.decide import SettleTimes
 from rapid.outside.arrival.directory import DirectorySource, read_file
 from rapid.outside.arrival.exposure_numbers import EnqueuedRawsReader
-from rapid.outside.arrival.models import Arrival, IsProcessedCheck, RawArrived, RawHeader
+from rapid.outside.arrival.models import Arrival, ProcessedRawsFinder, RawArrived, RawHeader
 from rapid.outside.arrival.notification import NotificationReceipt
 from rapid.stores.products.s3 import is_s3_uri, parse_store_url
 from rapid.stores.products.store import url_to_path
@@ -72,9 +73,9 @@ class MergedSource:
                 if isinstance(iterator, AsyncGenerator):
                     await iterator.aclose()
 
-    def notify(self, body: bytes | str, *, presented_secret: str = "") -> NotificationReceipt:
+    def notify(self, body: bytes | str) -> NotificationReceipt:
         """Receive an S3 event notification for any of the buckets."""
-        return notify_buckets(list_buckets(self), body, presented_secret=presented_secret)
+        return notify_buckets(list_buckets(self), body)
 
     def read_header(self, uri: str) -> RawHeader:
         """Return the identity and header values of a raw, as read by the source that has it."""
@@ -116,7 +117,7 @@ def open_source(
     full_listing_interval_s: float | None = None,
     n_days: int | None = None,
     get_oldest_night: Callable[[], int] | None = None,
-    is_done: IsProcessedCheck | None = None,
+    find_processed: ProcessedRawsFinder | None = None,
     excluded_folders: Iterable[Path] = (),
     read_enqueued_raws: EnqueuedRawsReader | None = None,
     reads_ends_only: bool = False,
@@ -139,8 +140,8 @@ def open_source(
         List only this number of the newest ``YYYYMMDD/`` folders of a bucket; by default, all.
     get_oldest_night
         Returns the first day whose folder in a bucket is listed.
-    is_done
-        Called in a thread for each raw that existed before watching started. If it returns True, the raw is skipped.
+    find_processed
+        Called in a thread with raws that existed before watching started. Those that it returns are skipped.
     excluded_folders
         Output folders of Rapid Analysis itself. They are not searched for raws.
     read_enqueued_raws
@@ -167,7 +168,11 @@ def open_source(
         settle_times=settle_times,
         excluded_folders=tuple(excluded_folders),
     )
-    options: dict[str, Any] = {"camera": camera, "is_done": is_done, "read_enqueued_raws": read_enqueued_raws}
+    options: dict[str, Any] = {
+        "camera": camera,
+        "find_processed": find_processed,
+        "read_enqueued_raws": read_enqueued_raws,
+    }
     if full_listing_interval_s is not None:
         options["full_listing_interval_s"] = full_listing_interval_s
     sources = [
@@ -187,16 +192,21 @@ def read_raw(uri: str) -> bytes:
     StoreError
         Raised if its store is unavailable, which is a transient error.
     """
+    return bytes(open_raw(uri)[:])
+
+
+def open_raw(uri: str) -> Content:
+    """Return a raw like `read_raw`, but without reading a large file into memory."""
     return select_detector(_read_or_compressed(split_uri(uri)[0]), uri)
 
 
-def select_detector(data: bytes, uri: str) -> bytes:
+def select_detector(data: Content, uri: str) -> Content:
     """Return the raw that a URI names in the bytes of its file, which may have several detectors."""
     _, detector, hdus = split_uri(uri)
     return data if detector is None else extract_hdus(data, hdus)
 
 
-def _read_or_compressed(uri: str) -> bytes:
+def _read_or_compressed(uri: str) -> Content:
     """Read a file, or its compressed copy if it is gone: results keep the original URI when a raw is compressed later."""
     try:
         return read_whole_file(uri)
@@ -207,6 +217,6 @@ def _read_or_compressed(uri: str) -> bytes:
         raise
 
 
-def read_whole_file(uri: str) -> bytes:
-    """Return the bytes of a file or an object. Raises like `read_raw`."""
-    return read_object(uri) if is_s3_uri(uri) else read_file(str(url_to_path(uri)) if "://" in uri else str(Path(uri)))
+def read_whole_file(uri: str) -> Content:
+    """Return the content of a file or an object. Raises like `read_raw`."""
+    return open_object(uri) if is_s3_uri(uri) else read_file(str(url_to_path(uri)) if "://" in uri else str(Path(uri)))

@@ -17,7 +17,6 @@ import structlog
 from pydantic import ValidationError
 
 from rapid.base.runtime.mappings import select_keys
-from rapid.base.text.stored_records import read_record
 from rapid.definitions.duties import SHADOW_EXTENSION
 from rapid.definitions.exposure.models import ExposureInfo
 from rapid.errors import NotFoundError
@@ -266,7 +265,7 @@ def make_exposure_info(summary: ExposureSummary) -> ExposureInfo:
     # A summary's `info` also has values that are not fields of `ExposureInfo`, such as processing latencies.
     fields = select_keys(summary.info, ExposureInfo.model_fields)
     try:
-        return read_record(ExposureInfo, {**fields, **no_detector})
+        return ExposureInfo.model_validate({**fields, **no_detector})
     except ValidationError:
         return ExposureInfo(
             camera=summary.camera,

@@ -50,7 +50,7 @@ class IngestResult(StrEnum):
 
 
 @dataclass(frozen=True)
-class RawFile:
+class RawToIngest:
     """A raw to ingest.
 
     Attributes
@@ -116,7 +116,7 @@ class RawDatasets:
         data_id = {"instrument": info.camera, "exposure": info.exposure_id, "detector": info.detector}
         return self._repository.ref(self._dataset_type_by_is_guider[info.is_guider], data_id, self.run)
 
-    def ingest(self, raws: Sequence[RawFile]) -> list[IngestResult]:
+    def ingest(self, raws: Sequence[RawToIngest]) -> list[IngestResult]:
         """Ingest raws of different detectors or exposures in one transaction: all or none.
 
         Raises
@@ -158,7 +158,7 @@ class RawDatasets:
             self._repository.remember_records(new_records)
         return outcomes
 
-    def _ingest_as_observatory(self, software: ObservatorySoftware, raws: Sequence[RawFile]) -> None:
+    def _ingest_as_observatory(self, software: ObservatorySoftware, raws: Sequence[RawToIngest]) -> None:
         options = {"run": self.run, "transfer": self._transfer.value}
         # Ingest the images first, because a guider file can be ingested only once its exposure is registered.
         if uris := [raw.uri for raw in raws if not raw.info.is_guider]:
@@ -166,7 +166,7 @@ class RawDatasets:
         if uris := [raw.uri for raw in raws if raw.info.is_guider]:
             software.ingest_guiders(uris, **options)
 
-    def _compare(self, raws: Sequence[RawFile], refs: Sequence[Any]) -> tuple[list[IngestResult], list[Any]]:
+    def _compare(self, raws: Sequence[RawToIngest], refs: Sequence[Any]) -> tuple[list[IngestResult], list[Any]]:
         """Compare raws with the repository; return their outcomes and the references to remove."""
         butler = self._repository.butler
         is_stored = butler._datastore.knows_these(refs)  # the public equivalent would access every file

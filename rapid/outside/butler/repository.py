@@ -268,7 +268,7 @@ def open_repository(settings: RepositorySettings, camera: Camera) -> Repository:
     with convert_transient_errors():
         is_new = not _exists(root) and _create(butler_package, root, settings, camera)
         butler = _open(butler_package, root)
-        # Earlier versions of Rapid Analysis used our storage classes also in repositories that they had not created.
+        # A repository that Rapid Analysis has not created may have datasets of our storage classes too.
         butler.storageClasses.addFromConfig(
             butler_package.StorageClassConfig({"storageClasses": RAPID_STORAGE_CLASSES})
         )

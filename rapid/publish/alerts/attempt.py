@@ -13,7 +13,7 @@ from rapid.redaction import hide_secrets
 
 
 @dataclass(frozen=True)
-class Outcome:
+class PartialAcceptance:
     """What a receiver has not taken of a message that it has otherwise accepted.
 
     Attributes
@@ -28,7 +28,7 @@ class Outcome:
     picture_error: str = ""
 
 
-def attempt_delivery(receiver: Receiver, message: Message, recipients: Sequence[str]) -> Outcome:
+def attempt_delivery(receiver: Receiver, message: Message, recipients: Sequence[str]) -> PartialAcceptance:
     """Send a message. If that fails and it has a picture, send its text alone. No error has a secret of the receiver.
 
     Services refuse pictures in too many ways to recognize them all, and the text matters more. The picture is kept only
@@ -55,10 +55,10 @@ def attempt_delivery(receiver: Receiver, message: Message, recipients: Sequence[
         picture_error = error.message
     else:
         if refused.keys() != set(recipients) or not has_picture():
-            return Outcome(refused)
+            return PartialAcceptance(refused)
         picture_error = refused[recipients[0]]
     refused = _send(receiver, replace(message, picture_url="", read_picture=lambda: None), recipients)
-    return Outcome(refused, "" if refused.keys() == set(recipients) else picture_error)
+    return PartialAcceptance(refused, "" if refused.keys() == set(recipients) else picture_error)
 
 
 def _send(receiver: Receiver, message: Message, recipients: Sequence[str]) -> dict[str, str]:

@@ -4,7 +4,7 @@ import io
 import re
 import threading
 from collections.abc import Callable
-from datetime import UTC, datetime, timedelta
+from datetime import timedelta
 from functools import partial
 from typing import TYPE_CHECKING
 from urllib.parse import quote
@@ -15,6 +15,7 @@ from payloads.measured import as_finite_float
 from payloads.night.exposures import measured_transparency
 from payloads.verdict.verdict import capitalise
 from rapid.alerts.messages import Message, Status
+from rapid.base.runtime.clock import utc_now
 from rapid.base.runtime.threads import start_in_thread
 from rapid.base.text.checksums import sha256_hex
 from rapid.base.text.plain_text import collapse_whitespace, one_line
@@ -136,7 +137,7 @@ class AlertMessageComposer:
     def _read_summary_with_mosaic(self, alert: Alert) -> ExposureSummary | None:
         """Return the alert's summary. If it is so new that its mosaic is being drawn, wait briefly for that."""
         while (summary := self.read_summary(alert)) and summary.is_mosaic_pending and summary.gathered_at:
-            if abs(datetime.now(UTC) - as_utc(summary.gathered_at)) > MAX_MOSAIC_WAIT:
+            if abs(utc_now() - as_utc(summary.gathered_at)) > MAX_MOSAIC_WAIT:
                 break
             threading.Event().wait(MOSAIC_POLL_S)
         return summary

@@ -2,7 +2,7 @@
 
 The last notification that a receiver was sent is recorded as a *state*: the severity, with the suffix
 `PROVISIONAL_SUFFIX` or the prefix `ACKNOWLEDGED_PREFIX`, or with `SILENCE_SEPARATOR` and the number of a silence, or else
-`RESOLVED_STATE`. These strings are stored and shared with earlier releases, so they must not change.
+`RESOLVED_STATE`. These strings are stored, so a change needs a migration.
 """
 
 from datetime import datetime, timedelta

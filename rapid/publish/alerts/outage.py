@@ -6,16 +6,16 @@ It takes the same way as all others, but through an alert store in this process'
 import asyncio
 import contextlib
 from collections.abc import Callable, Sequence
-from datetime import UTC, datetime
 
 import structlog
 
 from rapid.alerts.decide import RuleEngine
 from rapid.alerts.rules import AlertRule, SystemValue
+from rapid.base.runtime.clock import utc_now
 from rapid.base.runtime.tasks import background_tasks
 from rapid.base.runtime.threads import in_thread
-from rapid.board.health.reader import HealthReader
-from rapid.board.health.system_values import measure_findings
+from rapid.coordination.health.reader import HealthReader
+from rapid.coordination.health.system_values import measure_findings
 from rapid.errors import StoreError
 from rapid.publish.alerts.sender import AlertSender
 from rapid.stores.alerts.models import Silence
@@ -56,9 +56,7 @@ class OutageAlerts:
         self.silence_store: SilenceStore | None = None
         self._camera, self._reader, self._is_on_duty = camera, reader, is_on_duty
         self._engine = RuleEngine([rule for rule in rules if rule.system is SystemValue.N_SYSTEM_FAULTS])
-        self._store = open_alerts_in_memory(
-            first_id=int(datetime.now(UTC).timestamp())
-        )  # No stored alert has such an id.
+        self._store = open_alerts_in_memory(first_id=int(utc_now().timestamp()))  # No stored alert has such an id.
         self._senders = make_senders(self._store)
         self._silences: list[Silence] = []
 
@@ -75,7 +73,7 @@ class OutageAlerts:
             await self._reader.close()
 
     async def _evaluate(self) -> None:
-        health, now = await self._reader.read(), datetime.now(UTC)
+        health, now = await self._reader.read(), utc_now()
         for name, readings in measure_findings(health, now).items():
             self._engine.set_system_value(name, readings)
 
@@ -96,5 +94,5 @@ class OutageAlerts:
         while True:
             if (store := self.silence_store) is not None:
                 with contextlib.suppress(StoreError):
-                    self._silences = await in_thread(store.list_since, self._camera, datetime.now(UTC))
+                    self._silences = await in_thread(store.list_since, self._camera, utc_now())
             await asyncio.sleep(SILENCE_INTERVAL_S if store else 1.0)

@@ -17,7 +17,7 @@ from rapid.alerts.receivers import Receiver
 from rapid.base.runtime.mappings import drop_keys
 from rapid.base.runtime.threads import in_thread
 from rapid.base.text.name_lists import join_reasons
-from rapid.board.publishing.status import DestinationStatus
+from rapid.coordination.publishing.status import DestinationStatus
 from rapid.errors import StoreError
 from rapid.publish.alerts.attempt import attempt_delivery
 from rapid.publish.alerts.compose import AlertMessageComposer
@@ -172,7 +172,7 @@ class AlertSender(StoredMessageSender):
             problem = problem.model_copy(update={"readings": self._store.get(self._camera, alert.id).problem.readings})
         if due.notification.is_reminder and (severity := read_severity(due.sent)):
             problem = problem.model_copy(update={"severity": severity})  # a silence may have held back a higher one
-        alert = alert.model_copy(update={"trouble": problem})
+        alert = alert.model_copy(update={"problem": problem})
         message = self._composer.compose(alert, due.notification, receiver_key=self._receiver.key, sent=due.sent)
         self._attempts[key] = due, message
         return make_unique_content()

@@ -12,7 +12,7 @@ from typing import ClassVar
 from rapid.base.runtime.backoff import wait_for_event
 from rapid.base.runtime.outage import Outage
 from rapid.base.text.checksums import sha256_hex
-from rapid.board.publishing.status import DestinationStatus
+from rapid.coordination.publishing.status import DestinationStatus
 from rapid.publish.outbox import Outbox
 
 POLL_INTERVAL_S = 15.0

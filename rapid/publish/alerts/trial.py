@@ -1,13 +1,13 @@
 """Send a test alert that has everything that a real one has, so that a receiver refuses the test if it would refuse those."""
 
 from dataclasses import replace
-from datetime import UTC, datetime
 
 import numpy as np
 from PIL import Image
 
 from rapid.alerts.messages import Status
 from rapid.alerts.receivers import Receiver
+from rapid.base.runtime.clock import utc_now
 from rapid.errors import RapidError
 from rapid.publish.alerts.attempt import attempt_delivery
 from rapid.publish.alerts.compose import MAX_IMAGE_SIDE_PX, AlertMessageComposer, encode_picture
@@ -37,7 +37,7 @@ def try_receiver(receiver: Receiver, *, camera: str, display_url: str, by: str) 
         text=f"This is a test by {by}. Nothing is wrong. {action}",
         action=action,
     )
-    alert = Alert(id=0, camera=camera, trouble=condition, begun_at=datetime.now(UTC))
+    alert = Alert(id=0, camera=camera, problem=condition, begun_at=utc_now())
     compose = AlertMessageComposer(display_url).compose
     trigger = replace(
         compose(alert, Notification(Status.TRIGGER, severity), receiver_key=receiver.key, sent=None),

@@ -7,7 +7,6 @@ from pydantic import TypeAdapter
 
 from rapid.base.runtime.lru_cache import LruCache
 from rapid.base.text.plurals import pluralize
-from rapid.base.text.stored_records import read_record
 from rapid.errors import RefusedError, StoreError
 from rapid.publish.delivery import ResultsDestination
 from rapid.publish.messages import DeferredError, OutboxMessage, checksum
@@ -64,7 +63,7 @@ class MetricDestination(ResultsDestination):
         RefusedError
             Raised if the sink refuses some documents. The others were delivered.
         """
-        documents = read_record(DOCUMENTS_ADAPTER, data)
+        documents = DOCUMENTS_ADAPTER.validate_json(data)
         progress = self._partial_deliveries.pop(parcel.key, None)
         if progress is None or progress.checksum != checksum(data):
             progress = _PartialDelivery(checksum(data), list(range(len(documents))))

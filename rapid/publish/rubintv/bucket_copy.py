@@ -9,7 +9,7 @@ import contextlib
 from functools import lru_cache, partial
 from typing import Any
 
-from rapid.board.publishing.status import DestinationStatus
+from rapid.coordination.publishing.status import DestinationStatus
 from rapid.errors import NotFoundError, RapidError
 from rapid.publish.messages import OutboxMessage, checksum
 from rapid.publish.outbox import Outbox

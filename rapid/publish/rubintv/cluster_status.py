@@ -13,7 +13,7 @@ from collections import Counter
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 
-from rapid.board.publishing.status import DestinationStatus
+from rapid.coordination.publishing.status import DestinationStatus
 from rapid.definitions.camera.models import Camera, DetectorPurpose
 from rapid.job_queue.models import BatchState, JobQueueStatus, WorkerState
 from rapid.job_queue.redis_operation import Command, RedisOperation
@@ -35,7 +35,7 @@ Document = dict[str, dict[str, str]]
 
 
 @dataclass(frozen=True)
-class ClusterView:
+class ClusterSnapshot:
     """A snapshot of the job queue and the destinations."""
 
     status: JobQueueStatus
@@ -58,7 +58,7 @@ class ClusterView:
         )
 
 
-def decide_streams(camera: Camera, view: ClusterView) -> dict[str, Document]:
+def decide_streams(camera: Camera, view: ClusterSnapshot) -> dict[str, Document]:
     """Return the document of every stream, by the part of its name after ``CLUSTER_STATUS_``. Pure function."""
     wavefront_ids = [detector.id for detector in camera.detectors if detector.purpose is DetectorPurpose.WAVEFRONT]
     imaging_ids = [
@@ -85,7 +85,7 @@ def _serves(worker: WorkerState, pool: str) -> bool:
     return pool in worker.pools.replace(",", " ").split()
 
 
-def _detector_cells(detectors: Sequence[int], workers: Sequence[WorkerState], view: ClusterView) -> Document:
+def _detector_cells(detectors: Sequence[int], workers: Sequence[WorkerState], view: ClusterSnapshot) -> Document:
     """Return the state of each detector's cell.
 
     A detector with a worker pinned (dedicated) to it has that worker's state. Any other is busy while it is processed. While
@@ -123,7 +123,7 @@ def _detector_cells(detectors: Sequence[int], workers: Sequence[WorkerState], vi
     return document
 
 
-def _worker_cells(workers: Sequence[WorkerState], view: ClusterView) -> Document:
+def _worker_cells(workers: Sequence[WorkerState], view: ClusterSnapshot) -> Document:
     """Return the workers without a fixed detector, ordered by name."""
     document: Document = {}
     for number, worker in enumerate(sorted(workers, key=lambda worker: worker.worker_id)):
@@ -141,7 +141,7 @@ def _worker_cells(workers: Sequence[WorkerState], view: ClusterView) -> Document
     return document
 
 
-def _gather_cells(view: ClusterView) -> Document:
+def _gather_cells(view: ClusterSnapshot) -> Document:
     n_running = view.status.gathers_running
     n_due = view.status.gathers_due
     n_cells = max(n_running + (1 if n_due else 0), 1)
@@ -152,7 +152,7 @@ def _gather_cells(view: ClusterView) -> Document:
     return document
 
 
-def _queue_rows(view: ClusterView) -> Document:
+def _queue_rows(view: ClusterSnapshot) -> Document:
     status = view.status
     texts: dict[str, int | str] = {}
     for queue in status.queues:

@@ -12,8 +12,8 @@ from typing import Any
 from payloads.measured import as_finite_float
 from payloads.verdict.verdict import Judgement
 from rapid.definitions.camera.store import load_camera
+from rapid.definitions.exposure.expected_detectors import detectors_not_read_out
 from rapid.definitions.exposure.ids import exposure_id_to_seq_num
-from rapid.definitions.exposure.skipped_detectors import detectors_not_read_out
 from rapid.definitions.exposure.stored_metadata import StoredMetadata
 from rapid.definitions.pipeline.store import is_calib_build_pipeline, rank_pipeline
 from rapid.errors import NotFoundError

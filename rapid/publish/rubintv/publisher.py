@@ -10,7 +10,7 @@ import threading
 from collections import OrderedDict
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, replace
-from datetime import UTC, datetime
+from datetime import datetime
 from functools import partial
 
 import structlog
@@ -18,8 +18,9 @@ import structlog
 from payloads.focal_plane.timeline import timeline_picture
 from payloads.focal_plane.witness_picture import witness_picture
 from payloads.movie import extract_tail
+from rapid.base.runtime.clock import utc_now
 from rapid.base.runtime.lru_cache import LruCache
-from rapid.board.publishing.status import SentRow
+from rapid.coordination.publishing.status import SentRow
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.ids import chronological_key, exposure_id_to_seq_num
 from rapid.errors import NotFoundError, StoreError
@@ -235,7 +236,7 @@ class RubinTVPublisher:
 
     def _record_unsent(self, update: ExposureSummary) -> None:
         """Record when a version was first seen. The same version with added plots does not count."""
-        row = SentRow.seen(BucketDestination.name, update, datetime.now(UTC))
+        row = SentRow.seen(BucketDestination.name, update, utc_now())
         if row is not None and row.field not in self._seen_versions:
             self._seen_versions[row.field] = None
             self._unsent_rows[row.field] = row
@@ -255,7 +256,7 @@ class RubinTVPublisher:
                 if self._unsent_rows.pop(row.field, None) is not None:
                     self.on_row(row.sent_now())
             if gathered_at is not None:
-                self.on_published(max((datetime.now(UTC) - gathered_at).total_seconds(), 0.0))
+                self.on_published(max((utc_now() - gathered_at).total_seconds(), 0.0))
 
         return mark_sent
 

@@ -5,7 +5,7 @@ from datetime import datetime
 from enum import StrEnum
 from typing import Any
 
-from pydantic import Field
+from pydantic import ConfigDict, Field
 
 from payloads.verdict.verdict import Action, recall_advice
 from rapid.base.text.plain_text import collapse_whitespace
@@ -14,9 +14,6 @@ from rapid.stores.results.models import Scalar
 
 MAX_READINGS = 100
 """Maximum number of readings that a rule keeps, and that the report of an alert shows."""
-
-ALERT_EVENT_KEY = "alert"
-"""Key that marks an event as being about alerts. Such events have the kind ``log_changed``, which earlier releases know."""
 
 
 class Severity(StrEnum):
@@ -133,7 +130,7 @@ class AlertCondition(FrozenModel):
 
     def split_text(self) -> tuple[str, str]:
         """Return what is wrong, and what to do."""
-        cause, _, action = self.text.partition(" Action: ")  # Earlier releases have a verdict's action only here.
+        cause, _, action = self.text.partition(" Action: ")  # A stored alert may have a verdict's action only here.
         if action or not self.action:
             return cause, action
         return collapse_whitespace(self.text.replace(self.action, "")), self.action
@@ -179,21 +176,27 @@ class Silence(FrozenModel):
         }
 
     def to_event(self) -> dict[str, Any]:
-        """Return the data of its event in Redis. The key ``alert`` makes displays and publishers reload the alerts."""
-        return {"what": "silence", ALERT_EVENT_KEY: None, "status": "silence", "silence": self.id}
+        """Return the data of its event in Redis."""
+        return {"what": "silence", "status": "silence", "silence": self.id}
 
 
 class Alert(FrozenModel):
     """One episode of a problem, and who has acknowledged it."""
 
+    model_config = ConfigDict(serialize_by_alias=True, validate_by_name=True)
+
     id: int
     camera: str
-    trouble: AlertCondition = Field(description="The problem that the alert is about.")
+    problem: AlertCondition = Field(alias="trouble", description="The problem that the alert is about.")
     begun_at: datetime = Field(description="UTC.")
     day_obs: int | None = Field(default=None, description="The night being observed or replayed when it began.")
     request_id: str | None = Field(default=None, description="Id of the request for the analysis that it started.")
-    over_at: datetime | None = Field(default=None, description="When it was resolved, UTC; None while it is firing.")
-    seen_by: str = Field(default="", description="Name of the first person who has acknowledged it.")
+    resolved_at: datetime | None = Field(
+        default=None, alias="over_at", description="When it was resolved, UTC; None while it is firing."
+    )
+    acknowledged_by: str = Field(
+        default="", alias="seen_by", description="Name of the first person who has acknowledged it."
+    )
     seen_at: datetime | None = Field(default=None, description="When it was acknowledged, UTC.")
     acknowledged_action: str = Field(default="", description="The action that it gave when it was acknowledged.")
     acknowledged_orders: tuple[Order, ...] = Field(
@@ -204,21 +207,6 @@ class Alert(FrozenModel):
     raised_at: datetime | None = Field(default=None, description="UTC; when its severity last rose.")
     first_key: str = Field(default="", description="Its key before the final verdict named the cause, if it differs.")
     silence: Silence | None = Field(default=None, description="The silence that suppresses it; looked up on reading.")
-
-    @property
-    def problem(self) -> AlertCondition:
-        """The problem that the alert is about. It is stored as ``trouble``."""
-        return self.trouble
-
-    @property
-    def resolved_at(self) -> datetime | None:
-        """When it was resolved, UTC; None while it is firing. It is stored as ``over_at``."""
-        return self.over_at
-
-    @property
-    def acknowledged_by(self) -> str:
-        """Name of the first person who has acknowledged it. It is stored as ``seen_by``."""
-        return self.seen_by
 
     @property
     def is_open(self) -> bool:
@@ -237,27 +225,31 @@ class Alert(FrozenModel):
         """
         changes: dict[str, Any] = {"first_key": self.problem.key} if problem.key != self.problem.key else {}
         if problem.severity.rank > self.problem.severity.rank:
-            changes |= {"seen_by": "", "seen_at": None, "acknowledged_action": "", "raised_at": now}
+            changes |= {"acknowledged_by": "", "seen_at": None, "acknowledged_action": "", "raised_at": now}
         else:
             problem = problem.model_copy(update={"severity": self.problem.severity})
-        return self.model_copy(update={"trouble": problem, **changes})
+        return self.model_copy(update={"problem": problem, **changes})
 
     def as_history(self) -> "Alert":
         """Return the alert with its action in the past tense."""
-        return self.model_copy(update={"trouble": self.problem.as_history()})
+        return self.model_copy(update={"problem": self.problem.as_history()})
 
     def as_shown(self) -> "Alert":
         """Return the alert for a reader. An order that somebody has acknowledged is history, but a new one is not."""
-        if not self.acknowledged_orders:  # Version 0.7.0 has stored only the sentence.
+        if not self.acknowledged_orders:  # Only the sentence is stored.
             _, action = self.problem.split_text()
             return self.as_history() if action and action == self.acknowledged_action else self
 
         past = [order for order in self.problem.orders if any(map(order.is_covered_by, self.acknowledged_orders))]
-        return self.model_copy(update={"trouble": self.problem.without_orders(past)}) if past else self
+        return self.model_copy(update={"problem": self.problem.without_orders(past)}) if past else self
 
     def covers(self, order: Order, exposure_id: int) -> bool:
         """Return whether somebody has acknowledged in this alert what an exposure calls for."""
         problem = self.problem
+        if not self.is_open:  # Only an exposure that cannot show the outcome still calls for the same.
+            is_earlier = order.exposed_at and self.seen_at and order.exposed_at < self.seen_at
+            is_same = problem.exposure_id == exposure_id or bool(is_earlier)
+            return is_same and any(map(order.is_covered_by, self.acknowledged_orders))
         if order.names and set(order.names) <= set(problem.components):
             return bool(self.acknowledged_orders)
         if problem.exposure_id == exposure_id:  # Its own order knows whether an earlier one was carried out.
@@ -272,7 +264,7 @@ class Alert(FrozenModel):
         due = [order.model_copy(update={"acknowledged_at": now}) for order in self.as_shown().problem.orders]
         newest = {(order.code, order.names, order.direction): order for order in (*self.acknowledged_orders, *due)}
         changes = {
-            "seen_by": self.seen_by or by,
+            "acknowledged_by": self.acknowledged_by or by,
             "seen_at": self.seen_at or now,
             "acknowledged_action": action or self.acknowledged_action,
             "acknowledged_orders": tuple(newest.values()),
@@ -286,8 +278,8 @@ class Alert(FrozenModel):
     def reopened(self, problem: AlertCondition, *, now: datetime) -> "Alert":
         """Return the alert firing again, with the severity of the relapse."""
         changes = {
-            "trouble": problem,
-            "over_at": None,
+            "problem": problem,
+            "resolved_at": None,
             "resolution": None,
             "reopened_at": now,
             "raised_at": now,
@@ -299,8 +291,8 @@ class Alert(FrozenModel):
     def to_event(self, status: str) -> dict[str, Any]:
         """Return the data of its event in Redis: ``trigger``, ``update``, ``final``, ``seen`` or ``resolve``."""
         return {
-            "what": ALERT_EVENT_KEY,
-            ALERT_EVENT_KEY: self.id,
+            "what": "alert",
+            "alert": self.id,
             "status": status,
             **self.problem.model_dump(mode="json", include={"rule", "severity", "text"}),
         }

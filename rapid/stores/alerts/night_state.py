@@ -36,8 +36,8 @@ class NightStateChange(FrozenModel):
     at: datetime | None = Field(default=None, description="UTC; null if the state was never set.")
 
     def to_event(self) -> dict[str, Any]:
-        """Return the data of its event. The key ``alert`` makes pages and publishers of all releases reload the alerts."""
-        return {"what": NIGHT_STATE, "alert": None, "status": NIGHT_STATE, "state": self.state.value}
+        """Return the data of its event."""
+        return {"what": NIGHT_STATE, "status": NIGHT_STATE, "state": self.state.value}
 
 
 class NightStateStore(SqlStore):

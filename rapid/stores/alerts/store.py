@@ -11,12 +11,12 @@ from typing import Any
 
 import sqlalchemy as sa
 
+from rapid.base.runtime.clock import utc_now
 from rapid.base.text.json_text import replace_non_finite
-from rapid.base.text.stored_records import dump_record, read_record
 from rapid.definitions.camera.models import Camera
-from rapid.definitions.exposure.ids import day_obs_to_datetime
+from rapid.definitions.exposure.ids import day_obs_to_datetime, exposure_id_to_day_obs
 from rapid.errors import BadRequestError, NotFoundError
-from rapid.stores.alerts.models import Alert, AlertCondition, Resolution, Severity
+from rapid.stores.alerts.models import Alert, AlertCondition, Order, Resolution, Severity, join_actions
 from rapid.stores.alerts.silences import SilenceStore, with_silence
 from rapid.stores.results.alert_schema import alert as alerts
 from rapid.stores.results.alert_schema import alert_delivery, alert_silence
@@ -30,34 +30,18 @@ RESEND_WINDOW = timedelta(days=1)
 
 MAX_LISTED_ALERTS = 2000
 
+ACKNOWLEDGEMENT_DURATION = timedelta(hours=12)
+"""Time after the end of its alert for which an acknowledgement is read."""
+
+MOVE_KEY = "acknowledged_move"
+"""The key of the alerts that only record the acknowledgement of a move."""
+
 FIRST_USE_ALERT_ID = 0
 """A placeholder alert id in the table of deliveries. Its row has the time at which a destination was first used."""
 
-STORED_NAMES = {"orders": "actions", "acknowledged_orders": "acknowledged_actions"}
-"""The keys among the details for the orders, because version 0.8.0 refuses their new fields under the earlier keys."""
-
-ALERT_DETAIL_FIELDS = (
-    "resolution",
-    "reopened_at",
-    "raised_at",
-    "first_key",
-    "acknowledged_action",
-    "acknowledged_orders",
-)
-PROBLEM_DETAIL_FIELDS = (
-    "action",
-    "orders",
-    "title",
-    "components",
-    "last_met_at",
-    "is_provisional",
-    "is_recovering",
-    "is_relapse",
-)
-"""Fields that are stored in the column ``details``, because earlier releases refuse a document that has them."""
-
 _ALERT, _DELIVERY = alerts.c, alert_delivery.c
 _IS_OPEN = _ALERT.over_at.is_(None)
+_IS_ACKNOWLEDGED = _ALERT.document["seen_at"].as_string().is_not(None)
 
 
 def start_of_observing_day(camera: Camera, day_obs: int) -> datetime:
@@ -89,7 +73,7 @@ class AlertStore(SqlStore):
                     alert = stored.continued(problem, now=now)
                 else:
                     resolution = (resolutions or {}).get(stored.problem.key)
-                    alert = stored.model_copy(update={"over_at": now, "resolution": resolution}).as_history()
+                    alert = stored.model_copy(update={"resolved_at": now, "resolution": resolution}).as_history()
                 if alert != stored:
                     changed.append(_replace(connection, alert))
             for problem in problems_by_key.values():
@@ -97,7 +81,7 @@ class AlertStore(SqlStore):
                 if problem.is_relapse and (last := connection.execute(same_key).first()):
                     changed.append(_replace(connection, _row_to_alert(last).reopened(problem, now=now)))
                     continue
-                alert = Alert(id=0, camera=camera, trouble=problem, begun_at=now, day_obs=day_obs)
+                alert = Alert(id=0, camera=camera, problem=problem, begun_at=now, day_obs=day_obs)
                 changed.append(alert.model_copy(update={"id": add_row(connection, alerts, _alert_to_row(alert))}))
         return changed
 
@@ -105,7 +89,7 @@ class AlertStore(SqlStore):
         """Return one alert with its readings; raises `NotFoundError` if the camera has none with that id."""
         with self._begin() as connection:
             alert = _get(connection, camera, alert_id)
-        return self._add_silences(camera, [alert], datetime.now(UTC))[0]
+        return self._add_silences(camera, [alert], utc_now())[0]
 
     def latest(self, camera: str, *, since: datetime) -> list[Alert]:
         """Return the last alert of each problem that was firing since a time, with its readings."""
@@ -125,7 +109,7 @@ class AlertStore(SqlStore):
             return []  # not a date
         older = [] if before is None else [_ALERT.id < before]
         alert_list = self._list(_select(camera.name, sa.or_(_ALERT.day_obs == day_obs, was_open), *older))
-        return self._add_silences(camera.name, alert_list, datetime.now(UTC))
+        return self._add_silences(camera.name, alert_list, utc_now())
 
     def list_firing(self, camera: str, *, now: datetime) -> list[Alert]:
         """Return the firing alerts for the alert bar of every page, except those with the severity ``none``."""
@@ -133,6 +117,35 @@ class AlertStore(SqlStore):
             alert for alert in self._list(_select(camera, _IS_OPEN)) if alert.problem.severity is not Severity.NONE
         ]
         return self._add_silences(camera, firing, now)
+
+    def list_with_orders(self, camera: str, *, now: datetime) -> list[Alert]:
+        """Return the alerts that decide the state of an action: the firing ones, and those acknowledged tonight."""
+        recent = self._list(_select(camera, _open_since(now - ACKNOWLEDGEMENT_DURATION), _IS_OPEN | _IS_ACKNOWLEDGED))
+        return [
+            alert
+            for alert in recent
+            if alert.acknowledged_orders or (alert.problem.orders and alert.problem.severity is not Severity.NONE)
+        ]
+
+    def add_acknowledged_orders(
+        self, camera: str, exposure_id: int, orders: Sequence[Order], *, by: str, now: datetime
+    ) -> Alert:
+        """Record that somebody has acknowledged some orders of an exposure which no alert has given."""
+        action = join_actions(orders)
+        problem = AlertCondition(
+            key=MOVE_KEY,
+            severity=Severity.NONE,
+            text=f"A move was acknowledged. {action}",
+            action=action,
+            orders=tuple(orders),
+            exposure_id=exposure_id,
+            exposures=(exposure_id,),
+        )
+        day_obs = exposure_id_to_day_obs(exposure_id)
+        alert = Alert(id=0, camera=camera, problem=problem, begun_at=now, resolved_at=now, day_obs=day_obs)
+        alert = alert.acknowledged(by=by[:200], now=now).as_history()
+        with self._begin("cannot write alerts") as connection:
+            return alert.model_copy(update={"id": add_row(connection, alerts, _alert_to_row(alert))})
 
     def _add_silences(self, camera: str, alert_list: list[Alert], now: datetime) -> list[Alert]:
         if not alert_list:
@@ -224,7 +237,7 @@ def open_alerts_in_memory(*, first_id: int) -> AlertStore:
     alerts.metadata.create_all(engine, tables=[alerts, alert_delivery, alert_silence])
 
     condition = AlertCondition(key="", rule="", severity=Severity.NONE, text="")
-    placeholder = Alert(id=0, camera="", trouble=condition, begun_at=datetime.now(UTC))
+    placeholder = Alert(id=0, camera="", problem=condition, begun_at=utc_now())
     with engine.begin() as connection:
         add_row(connection, alerts, _alert_to_row(placeholder) | {"id": first_id - 1})
     return AlertStore(engine)
@@ -244,7 +257,7 @@ def _open_since(moment: datetime) -> sa.ColumnElement[bool]:
 
 def _select(camera: str, *conditions: sa.ColumnElement[bool], with_readings: bool = False) -> sa.Select[Any]:
     readings = _ALERT.readings if with_readings else sa.null().label("readings")
-    statement = sa.select(_ALERT.id, cast_to_text(_ALERT.document), _ALERT.details, readings)
+    statement = sa.select(_ALERT.id, cast_to_text(_ALERT.document), readings)
     return statement.where(_ALERT.camera == camera, *conditions).order_by(_ALERT.id.desc()).limit(MAX_LISTED_ALERTS)
 
 
@@ -261,9 +274,7 @@ def _replace(connection: sa.Connection, alert: Alert) -> Alert:
 
 
 def _alert_to_row(alert: Alert) -> dict[str, Any]:
-    document = replace_non_finite(dump_record(alert, exclude={"id", "silence"}))
-    details = {name: document.pop(name) for name in ALERT_DETAIL_FIELDS}
-    details |= {name: document["trouble"].pop(name) for name in PROBLEM_DETAIL_FIELDS}
+    document = replace_non_finite(alert.model_dump(mode="json", exclude={"id", "silence"}))
     return {
         "camera": alert.camera,
         "trouble": alert.problem.key,
@@ -271,17 +282,11 @@ def _alert_to_row(alert: Alert) -> dict[str, Any]:
         "begun_at": to_naive_utc(alert.begun_at),
         "over_at": to_naive_utc(alert.resolved_at),
         "readings": document["trouble"].pop("readings"),
-        "details": {STORED_NAMES.get(name, name): value for name, value in details.items()},
         "document": document,
     }
 
 
 def _row_to_alert(row: sa.Row[Any]) -> Alert:
     document = json.loads(row.document)
-    details = dict(row.details or {})
-    details |= {name: details[stored] for name, stored in STORED_NAMES.items() if stored in details}
-    document |= {name: details[name] for name in ALERT_DETAIL_FIELDS if name in details}
-    document["trouble"] |= {name: details[name] for name in PROBLEM_DETAIL_FIELDS if name in details}
     document["trouble"]["readings"] = row.readings or ()
-    alert = read_record(Alert, {**document, "id": row.id})
-    return alert if alert.is_open else alert.as_history()  # Earlier releases left the action in a resolved alert.
+    return Alert.model_validate({**document, "id": row.id})

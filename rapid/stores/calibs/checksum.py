@@ -14,6 +14,9 @@ from zlib import crc32
 
 NS_PER_S = 1_000_000_000
 
+CALIB_FILE = "calib file"
+"""The kind of the `rapid.errors.NotFoundError` for a calib whose file is missing."""
+
 
 def _compute_mark_ns(file_stat: os.stat_result, sha256: str) -> int:
     """Return the fractional part of the modification time that marks a file as verified [ns].
@@ -39,3 +42,12 @@ def verify_checksum(path: Path, file_stat: os.stat_result, data: mmap.mmap, sha2
         return False
     mark_verified(path, sha256)
     return True
+
+
+def is_readable(path: Path, sha256: str) -> bool:
+    """Return whether a file can be read, and has a checksum."""
+    try:
+        with path.open("rb") as file, mmap.mmap(file.fileno(), 0, access=mmap.ACCESS_READ) as data:
+            return bool(file.read(1)) and verify_checksum(path, os.fstat(file.fileno()), data, sha256)
+    except (OSError, ValueError):
+        return False

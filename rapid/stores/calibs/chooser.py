@@ -1,8 +1,9 @@
 """Look up the calibs for an exposure. Workers, the head, the commands and `rapid judge` all do it here."""
 
 from collections.abc import Mapping, Sequence
-from datetime import UTC, datetime, timedelta
+from datetime import datetime, timedelta
 
+from rapid.base.runtime.clock import utc_now
 from rapid.definitions.exposure.models import ExposureInfo, ImageType
 from rapid.definitions.exposure.stored_metadata import StoredMetadata
 from rapid.stores.calibs.decide import CalibChoice, Rivals, choose_calib, find_rivals, list_candidates
@@ -128,4 +129,4 @@ class CalibChooser:
 
 def _start_of(exposure: Exposure) -> datetime:
     """Return the start of an exposure. One without a start time gets the calibs for the present."""
-    return to_naive_utc(exposure.begin) or datetime.now(UTC).replace(tzinfo=None)
+    return to_naive_utc(exposure.begin) or utc_now().replace(tzinfo=None)

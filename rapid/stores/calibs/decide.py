@@ -227,7 +227,7 @@ def _find_rebuilt(records: Iterable[CalibRecord]) -> dict[str, Reason]:
         keys = [(record.is_requested, exposure_id) for exposure_id in record.inputs]
         if newer := next(filter(None, map(newer_by_input.get, keys)), None):
             rebuilt[record.calib_id] = Reason("version", f"{newer} is a newer version")
-        elif record.admission.series_scatter is not None:  # Version 0.6.0 compared it with its own earlier version.
+        elif record.admission.series_scatter is not None:  # It was compared with its own earlier version.
             newer_by_input |= dict.fromkeys(keys, record.calib_id)
     return rebuilt
 

@@ -9,19 +9,17 @@ The extensions are optional:
 ``MISSING``
     One bit for each pixel, set if no exposure had a value there or, in a file of defects, if it is marked.
 ``VARIANCE``, ``COUNTS``
-    The variance and the number of exposures of every pixel. Very small calibs and those of earlier releases have them
-    instead of the first two. Earlier releases require that ``VARIANCE`` has the shape of the image.
+    The variance and the number of exposures of every pixel. Very small calibs and some stored ones have them
+    instead of the first two.
 ``AMPTABLE``
     Numbers for each amplifier, in the columns AMP, NAME and VALUE.
 """
 
-import io
 import json
 import mmap
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from datetime import datetime
-from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 import numpy as np
@@ -30,12 +28,12 @@ from numpy.typing import NDArray
 from payloads.calib_packing import PackedCalib, pack_calib
 from payloads.calib_pixels import VARIANCE_BLOCK_PX, BlockPixels, CalibPixels
 from rapid.definitions.exposure import fits_cards
-from rapid.definitions.exposure.fits_header import FitsStructure, Hdu, scan
+from rapid.definitions.exposure.fits_header import FitsStructure, Hdu
 from rapid.stores.results.headers import add_provenance
 from rapid.stores.results.models import Provenance
 
 if TYPE_CHECKING:
-    from astropy.io import fits
+    pass
 
 Table = Mapping[str, Mapping[str, float]]
 
@@ -151,12 +149,8 @@ def _write_table(table: Table) -> list[bytes | memoryview]:
     return _write_hdu(header, rows)
 
 
-def read_table(structure: "FitsStructure | fits.HDUList") -> dict[str, dict[str, float]]:
+def read_table(structure: FitsStructure) -> dict[str, dict[str, float]]:
     """Return the table of values by amplifier from a parsed FITS file. The oldest files have it in a header key."""
-    if not isinstance(structure, FitsStructure):  # Earlier releases took a file that astropy had opened.
-        buffer = io.BytesIO()
-        structure.writeto(buffer)
-        structure = scan(buffer.getvalue())
     text = structure.primary.get("AMPTABLE")
     table: dict[str, dict[str, float]] = json.loads(text) if isinstance(text, str) else {}
     for hdu in structure.hdus:
@@ -184,10 +178,3 @@ def view_calib(structure: FitsStructure) -> PackedCalib:
     if "BLOCKVAR" in planes:
         variance = BlockPixels(planes["BLOCKVAR"], plane_shape=image.shape)
     return PackedCalib(image, variance, planes.get("COUNTS"), planes.get("MISSING"))
-
-
-def read_planes(data: bytes | Path) -> dict[str, NDArray[np.float32]]:
-    """Return ``image``, and ``variance`` if there is one, as native float32 arrays, from a file or its bytes."""
-    calib = view_calib(scan(data.read_bytes() if isinstance(data, Path) else data))
-    planes = {"image": calib.image, "variance": calib.variance}
-    return {name: pixels[:, :] for name, pixels in planes.items() if pixels is not None}

@@ -1,9 +1,9 @@
 """Withdraw bad calibs, replace them with good ones, and restore them."""
 
 from collections.abc import Iterable
-from datetime import UTC, datetime
 from functools import partial
 
+from rapid.base.runtime.clock import utc_now
 from rapid.errors import ConfigurationError
 from rapid.stores.calibs.store import COPY_OF, make_calib_id
 from rapid.stores.results.models import CalibRecord, CalibState, Provenance
@@ -34,7 +34,7 @@ def replace_calib(
         raise ConfigurationError("replacement", f"{replacement.calib_id} is the same file as {bad_calib.calib_id}")
     if not replacement.is_sound:
         raise ConfigurationError("replacement", f"{replacement.calib_id} is {replacement.state.value}")
-    created_at = datetime.now(UTC)
+    created_at = utc_now()
 
     def make_record(version: int) -> CalibRecord:
         changes = {

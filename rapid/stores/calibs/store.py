@@ -9,9 +9,9 @@ import hashlib
 import mmap
 import os
 import re
-from collections.abc import Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass, replace
-from datetime import UTC, datetime
+from datetime import datetime
 from pathlib import Path
 from typing import Any
 from zlib import crc32
@@ -22,6 +22,7 @@ from numpy.typing import NDArray
 
 from payloads.calib_packing import PackedCalib, pack_calib
 from payloads.plugin import APPLIED_GAIN, CalibPlane
+from rapid.base.runtime.clock import utc_now
 from rapid.base.runtime.lru_cache import LruCache
 from rapid.definitions.calib_admission import COMPARED_KINDS, Admission
 from rapid.definitions.calib_kinds import CALIB_KINDS
@@ -30,7 +31,7 @@ from rapid.definitions.exposure.fits_header import FitsStructure, scan
 from rapid.definitions.exposure.models import ExposureInfo
 from rapid.definitions.exposure.times import as_utc
 from rapid.errors import ConfigurationError, NotFoundError, RawError, StoreError
-from rapid.stores.calibs.checksum import mark_verified, verify_checksum
+from rapid.stores.calibs.checksum import CALIB_FILE, mark_verified, verify_checksum
 from rapid.stores.calibs.chooser import CalibChooser
 from rapid.stores.calibs.decide import find_in_use
 from rapid.stores.calibs.file import CalibMetadata, read_table, view_calib, write_calib
@@ -40,7 +41,9 @@ from rapid.stores.results.registry import find_camera
 from rapid.stores.results.sql import to_naive_utc
 from rapid.stores.results.store import ResultsStore
 
-__all__ = ["CalibStore", "make_calib_id"]
+__all__ = [
+    "CalibStore",
+]
 
 log = structlog.get_logger()
 
@@ -135,9 +138,19 @@ class CalibStore:
     ----------
     root
         Directory of the files; may be shared between workers.
+    confirm_file
+        Is called with the relative path and the checksum of a new file before its calib is registered. It raises
+        `StoreError` if another process cannot read the file.
     """
 
-    def __init__(self, root: Path, results: ResultsStore) -> None:
+    def __init__(
+        self,
+        root: Path,
+        results: ResultsStore,
+        *,
+        confirm_file: Callable[[str, str], None] = lambda _path, _sha256: None,
+    ) -> None:
+        self._confirm_file = confirm_file
         self.root = root.absolute()
         # A registered calib must survive a power cut.
         self._files = DirectoryStore(root, durable=True)
@@ -229,7 +242,8 @@ class CalibStore:
         path = f"{folder}/{begin:%Y%m%dT%H%M%S}-{checksum[:12]}.fits"
         self._files.put(path, data, content_type="application/fits")
         mark_verified(self.root / path, checksum)
-        created_at = datetime.now(UTC)
+        self._confirm_file(path, checksum)
+        created_at = utc_now()
 
         def make_record(version: int) -> CalibRecord:
             record = CalibRecord(
@@ -304,7 +318,7 @@ class CalibStore:
             verified = self._verify(record, file_stat, data)
             planes = view_calib(replace(verified.structure, data=data))
         except FileNotFoundError as error:
-            raise NotFoundError("calib file", record.path) from error
+            raise NotFoundError(CALIB_FILE, record.path) from error
         except (OSError, KeyError, ValueError, RawError) as error:
             raise StoreError(f"calib {record.calib_id} cannot be read: {error}", calib_id=record.calib_id) from error
         applied = record.provenance.calibs if record.provenance else {}
@@ -342,7 +356,7 @@ class CalibStore:
     def _add_applied_gains(
         self, record: CalibRecord, table: dict[str, dict[str, float]]
     ) -> dict[str, dict[str, float]]:
-        """Return a calib's table with the gains that it was made with. Earlier releases only named their transfer curve."""
+        """Return a calib's table with the gains that it was made with. A file may only name their transfer curve."""
         ptc_id = record.provenance.calibs.get("ptc") if record.provenance else None
         if ptc_id is None or record.kind not in COMPARED_KINDS or any(APPLIED_GAIN in row for row in table.values()):
             return table
@@ -430,8 +444,6 @@ class CalibCache:
         """Drop calibs that were preloaded but are not needed."""
         for calib_id in calib_ids:
             self._loaded.pop(calib_id, None)
-
-    let_go = release  # the former name
 
 
 class FrameCalibs:

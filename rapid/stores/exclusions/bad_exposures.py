@@ -13,7 +13,6 @@ import sqlalchemy as sa
 from pydantic import Field
 
 from rapid.base.runtime.iterables import drop_repeats
-from rapid.base.text.stored_records import read_record
 from rapid.documents import FrozenModel
 from rapid.stores.exclusions.decide import check_reason
 from rapid.stores.exclusions.models import (
@@ -292,4 +291,4 @@ def _is_duplicate(existing: ExcludedExposure, row: dict[str, Any]) -> bool:
 
 def _row_to_exclusion(row: sa.Row[Any]) -> ExcludedExposure:
     detector = {"detector": None if row.detector == ALL_DETECTORS else row.detector}
-    return read_record(ExcludedExposure, row_to_fields(row) | detector | {"detector_name": row.detector_name or None})
+    return ExcludedExposure.model_validate(row_to_fields(row) | detector | {"detector_name": row.detector_name or None})

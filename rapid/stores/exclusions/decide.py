@@ -24,6 +24,9 @@ MAX_TARGETS = 300
 ISR_PAYLOAD = "isr"
 """The payload that masks excluded amps."""
 
+AMPS_KEY = "excluded_amps"
+"""Name of the excluded amps in the settings of that payload, and in the metadata of an exposure."""
+
 _DAY_OBS_PATTERN = re.compile(r"(\d{4})-?(\d{2})-?(\d{2})")
 
 
@@ -53,12 +56,12 @@ class ExcludedComponents:
         """
         if not self.amps or all(step.payload != ISR_PAYLOAD for step in pipeline.steps):
             return {}
-        return {ISR_PAYLOAD: {"excluded_amps": self.amps}}
+        return {ISR_PAYLOAD: {AMPS_KEY: self.amps}}
 
     @property
     def metadata(self) -> dict[str, Any]:
         """The excluded amps as exposure metadata, which becomes a part of ``BatchSpec.info``."""
-        return {"excluded_amps": self.amps} if self.amps else {}
+        return {AMPS_KEY: self.amps} if self.amps else {}
 
 
 def choose_excluded(exclusions: Iterable[Exclusion], camera: Camera, begin: datetime) -> ExcludedComponents:

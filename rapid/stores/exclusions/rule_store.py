@@ -14,7 +14,6 @@ import sqlalchemy as sa
 from pydantic import Field
 
 from rapid.base.runtime.field_errors import attribute_to_field
-from rapid.base.text.stored_records import read_record
 from rapid.definitions.exposure.ids import exposure_id_to_day_obs
 from rapid.definitions.metrics import check_metric, metric_catalogue
 from rapid.documents import FrozenModel
@@ -165,7 +164,7 @@ class RuleStore(SoftDeleteStore):
             columns.camera == camera, columns.pipeline.in_(INPUT_PIPELINES)
         )
         recent_results = [
-            read_record(DetectorResult, row.document)
+            DetectorResult.model_validate_json(row.document)
             for row in self._fetch(statement.order_by(columns.id.desc()).limit(N_RECENT_RESULTS))
         ]
         measured_metrics = {
@@ -207,7 +206,7 @@ class RuleStore(SoftDeleteStore):
             statement = sa.select(columns.id, cast_to_text(columns.document)).where(*conditions, columns.id > last_id)
             rows = self._fetch(statement.order_by(columns.id).limit(CHUNK_SIZE))
             for row in rows:
-                yield read_record(DetectorResult, row.document)
+                yield DetectorResult.model_validate_json(row.document)
             if len(rows) < CHUNK_SIZE:
                 return
             last_id = rows[-1].id

@@ -5,12 +5,12 @@ that names the first. Methods block for a short time; asyncio roles call them th
 """
 
 from collections.abc import Sequence
-from datetime import UTC, datetime
+from datetime import datetime
 from typing import Any
 
 import sqlalchemy as sa
 
-from rapid.base.text.stored_records import read_record
+from rapid.base.runtime.clock import utc_now
 from rapid.definitions.camera.models import Camera
 from rapid.errors import NotFoundError
 from rapid.stores.exclusions.decide import ExcludedComponents, begin_utc, check_reason, choose_excluded
@@ -24,6 +24,7 @@ from rapid.stores.exclusions.models import (
     ExclusionTarget,
 )
 from rapid.stores.results import schema
+from rapid.stores.results.due_batches import undone_exclusion
 from rapid.stores.results.sql import SqlStore, add_row, match_values, record_to_row, row_to_fields, to_naive_utc
 
 EXCLUSION_LOCK = 0x6578636C
@@ -117,9 +118,13 @@ class ExclusionStore(SqlStore):
             _check_not_ended(exclusion, at, undo=undo)
             end = exclusion.valid_from if undo else max(at, exclusion.valid_from)
             key_fields = GROUP_FIELDS if with_group else ("id",)
+            is_ended = sa.and_(*(_COLUMNS[name] == getattr(stored, name) for name in key_fields))
+            if end == exclusion.valid_from:
+                marks = sa.select(_COLUMNS.camera, _COLUMNS.detector, _COLUMNS.valid_from).where(is_ended)
+                connection.execute(undone_exclusion.insert().from_select(["camera", "detector", "valid_from"], marks))
             connection.execute(
                 schema.exclusion.update()
-                .where(*(_COLUMNS[name] == getattr(stored, name) for name in key_fields))
+                .where(is_ended)
                 .values(
                     valid_to=to_naive_utc(end),
                     ended_by=by[:MAX_NAME_LENGTH],
@@ -139,7 +144,7 @@ class ExclusionStore(SqlStore):
 
     def find_excluded(self, camera: Camera, begin_tai: datetime | None) -> ExcludedComponents:
         """Return the detectors and amps that are excluded for an exposure, by its start [TAI, as in its header]."""
-        begin = begin_utc(begin_tai, now=datetime.now(UTC))
+        begin = begin_utc(begin_tai, now=utc_now())
         return choose_excluded(self.active(camera.name, begin), camera, begin)
 
     def list_unexpired(self, camera: str, at: datetime) -> list[Exclusion]:
@@ -213,4 +218,4 @@ def _check_not_ended(exclusion: Exclusion, at: datetime, *, undo: bool) -> None:
 
 def _row_to_exclusion(row: sa.Row[Any]) -> Exclusion:
     values = row_to_fields(row)
-    return read_record(Exclusion, {**values, "amp": values["amp"] or None})
+    return Exclusion.model_validate({**values, "amp": values["amp"] or None})

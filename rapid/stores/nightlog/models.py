@@ -105,23 +105,33 @@ def collect_flags(entries: list[LogEntry]) -> dict[int, Flag]:
     return {exposure: flag for exposure, flag in flags.items() if flag is not Flag.NONE}
 
 
-_GRADE_BY_FLAG = {Flag.JUNK: Judgement.BAD, Flag.QUESTIONABLE: Judgement.USABLE}
-
-
-def collect_overrides(entries: Iterable[LogEntry]) -> dict[int, Judgement]:
-    """Return the observer override of each exposure, from a grade or from a flag. The newest entry counts.
+def collect_grades(entries: Iterable[LogEntry]) -> dict[int, Judgement]:
+    """Return the observer's grade of every exposure that has one, whatever its flag. The newest entry counts.
 
     Parameters
     ----------
     entries
         In any order; those that were retracted do not count.
     """
-    grades: dict[int, Judgement | None] = {}
-    for entry in sorted(entries, key=lambda entry: entry.id):
-        if not entry.is_active or entry.exposure_id is None:
-            continue
-        if entry.verdict is not None:
-            grades[entry.exposure_id] = entry.verdict
-        elif entry.flag is not None:
-            grades[entry.exposure_id] = _GRADE_BY_FLAG.get(entry.flag)
-    return {exposure: grade for exposure, grade in grades.items() if grade is not None}
+    return {
+        entry.exposure_id: entry.verdict
+        for entry in sorted(entries, key=lambda entry: entry.id)
+        if entry.is_active and entry.exposure_id is not None and entry.verdict is not None
+    }
+
+
+def select_entries_in_force(entries: Iterable[LogEntry]) -> list[LogEntry]:
+    """Return some active entries without the grades and flags that later ones have changed. Every text stays."""
+    kept: list[LogEntry] = []
+    graded: set[int | None] = set()
+    flagged: set[int | None] = set()
+    for entry in sorted(entries, key=lambda entry: -entry.id):
+        verdict = None if entry.exposure_id in graded else entry.verdict
+        flag = None if entry.exposure_id in flagged or entry.flag is Flag.NONE else entry.flag
+        if entry.verdict:
+            graded.add(entry.exposure_id)
+        if entry.flag:
+            flagged.add(entry.exposure_id)
+        if entry.text or verdict or flag:
+            kept.append(entry.model_copy(update={"verdict": verdict, "flag": flag}))
+    return kept[::-1]

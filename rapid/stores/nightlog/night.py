@@ -10,14 +10,12 @@ from functools import lru_cache
 from payloads.night import totals
 from payloads.night.quality import get_reported_metrics
 from payloads.verdict.verdict import Judgement
-from rapid.base.text.people import name_person
 from rapid.definitions.exposure.ids import chronological_key
 from rapid.definitions.exposure.names import short_name_exposure
 from rapid.definitions.exposure.processed_files import repeats_light
 from rapid.definitions.pipeline.store import main_pipeline
-from rapid.stores.exclusions.bad_exposures import BadExposureStore
-from rapid.stores.nightlog.models import LogEntry, collect_overrides
-from rapid.stores.nightlog.store import NightLog
+from rapid.stores.nightlog.models import LogEntry
+from rapid.stores.nightlog.opinions import Opinions, decide_grades, read_opinions
 from rapid.stores.results.models import DetectorState, DetectorStatus, ExposureSummary
 from rapid.stores.results.night import iter_summaries
 from rapid.stores.results.store import ResultsStore
@@ -25,10 +23,8 @@ from rapid.stores.results.store import ResultsStore
 NOT_MISSING = frozenset({DetectorState.FINISHED, DetectorState.EXCLUDED, DetectorState.SUPERSEDED})
 """States of detectors that have a result, or need none."""
 
-MAX_EXCLUSIONS = 100_000
 
-
-class Night(totals.Night[ExposureSummary]):
+class Night(totals.NightOfExposures[ExposureSummary]):
     """The exposures of a night, each represented by the summary of its main pipeline."""
 
     @classmethod
@@ -41,26 +37,14 @@ class Night(totals.Night[ExposureSummary]):
 
 def grade_night(results: ResultsStore, camera: str, day_obs: int, summaries: Iterable[ExposureSummary]) -> Night:
     """Return a night with the grades that observers have set, by an override or a flag, or by excluding an exposure."""
-    return Night(tuple(select_main_pipeline_summaries(summaries)), *read_observer_grades(results, camera, day_obs))
+    return apply_opinions(summaries, read_opinions(results, camera, day_obs))
 
 
-def read_observer_grades(
-    results: ResultsStore, camera: str, day_obs: int
-) -> tuple[dict[int, Judgement], dict[int, str]]:
-    """Return the grades that observers have set in a night, and a sentence about each, by exposure id."""
-    entries = NightLog(results.engine).entries(camera, day_obs=day_obs)
-    grades = collect_overrides(entries)
-    reasons = {
-        exposure_id: f"Graded {grade.word} by {name_person(entry.author)}" + (f": {entry.text}" if entry.text else ".")
-        for entry in sorted(entries, key=lambda entry: entry.id)
-        for exposure_id, grade in collect_overrides([entry]).items()
-        if exposure_id in grades
-    }
-    for exclusion in BadExposureStore(results.engine).list_exclusions(camera, day_obs=day_obs, limit=MAX_EXCLUSIONS):
-        if exclusion.detector is None:
-            grades[exclusion.exposure] = Judgement.BAD
-            reasons[exclusion.exposure] = f"Excluded by {name_person(exclusion.author)}: {exclusion.reason}"
-    return grades, reasons
+def apply_opinions(summaries: Iterable[ExposureSummary], opinions: Opinions) -> Night:
+    """Return the night of some summaries with the grades that count."""
+    exposures = tuple(select_main_pipeline_summaries(summaries))
+    computed = {summary.exposure: summary.verdict.judgement for summary in exposures if summary.verdict}
+    return Night(exposures, *decide_grades(opinions, computed))
 
 
 def name_entries(results: ResultsStore, entries: Sequence[LogEntry]) -> list[LogEntry]:

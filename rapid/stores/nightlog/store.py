@@ -8,7 +8,7 @@ import sqlalchemy as sa
 
 from payloads.verdict.verdict import Judgement
 from rapid.definitions.exposure.ids import exposure_id_to_day_obs, exposure_id_to_seq_num
-from rapid.errors import NotFoundError
+from rapid.errors import NotFoundError, RefusedError
 from rapid.stores.nightlog.models import Flag, LogEntry, LogError, RetractedAlreadyError, check_text
 from rapid.stores.results.due_schema import DueWork, mark_exposures, mark_night
 from rapid.stores.results.log_schema import SYSTEM_AUTHOR, night_log
@@ -83,6 +83,51 @@ class NightLog(SqlStore):
         with self._begin("cannot write to the night log") as connection:
             self._retract(connection, camera, entry_id, by=by, now=now)
         return self.get(camera, entry_id)
+
+    def edit(self, camera: str, entry_id: int, *, text: str, author: str, now: datetime) -> LogEntry:
+        """Replace an entry by one with another text. Raises as `write` does."""
+        entry = self.get(camera, entry_id)
+        parts = self._select_decisive(entry)
+        return self.write(camera, entry.day_obs, author=author, now=now, text=text, replaces=entry_id, **parts)
+
+    def restore(self, camera: str, entry_id: int) -> LogEntry:
+        """Write a retracted entry again, with its author and time. The retraction stays in the history.
+
+        Raises
+        ------
+        NotFoundError, RefusedError
+            Raised if it does not exist, or if it or a later form of it is in force.
+        """
+        entry = self.get(camera, entry_id)
+        parts = self._select_decisive(entry)
+        if not (entry.text or parts["flag"] or parts["verdict"]):
+            raise RefusedError("A later grade or flag has taken the place of this entry.")
+
+        with self._begin("cannot write to the night log") as connection:
+            self._lock(connection, entry.day_obs)
+            successors = connection.execute(sa.select(_COLUMNS.id).filter_by(camera=camera, replaces=entry_id)).all()
+            if entry.retracted_at is None or successors:
+                raise RefusedError("This entry is in force, or has been replaced by a later one.")
+            row = connection.execute(sa.select(night_log).filter_by(camera=camera, id=entry_id)).one()._asdict()
+            del row["id"]
+            row |= {name: parts[name] and parts[name].value for name in ("flag", "verdict", "judged")}
+            new_id = add_row(
+                connection, night_log, row | {"retracted_at": None, "retracted_by": None, "replaces": entry_id}
+            )
+            _mark_nights(connection, camera, [new_id])
+        return self.get(camera, new_id)
+
+    def _select_decisive(self, entry: LogEntry) -> dict[str, Any]:
+        """Return what a new form of an entry keeps. The newest entry counts, so it must not revive an overruled grade."""
+        others = self.entries(entry.camera, exposure_id=entry.exposure_id) if entry.exposure_id else []
+        later = [other for other in others if other.id > entry.id]
+        keeps_grade = not any(other.verdict for other in later)
+        return {
+            "exposure_id": entry.exposure_id,
+            "flag": None if any(other.flag for other in later) else entry.flag,
+            "verdict": entry.verdict if keeps_grade else None,
+            "judged": entry.judged if keeps_grade else None,
+        }
 
     def grade(
         self,

@@ -21,7 +21,7 @@ PRODUCT_HASH = "md5"
 """The checksum by which a product is recognised again. Buckets list it as the ETag, so they need no download for it."""
 
 _TEMPORARY_NAME = re.compile(re.escape(TEMPORARY_PREFIX) + r"([0-9a-f]{16}|[a-z0-9_]{8})")
-"""The temporary names that `rapid.base.runtime.atomic_files` makes, and those of earlier releases."""
+"""The temporary names that `rapid.base.runtime.atomic_files` makes, and those of `tempfile`."""
 _VALID_KEY_PART = re.compile(r"[A-Za-z0-9_~+=@-][A-Za-z0-9_.~+=@-]*")
 _UNSAFE_CHARACTERS = re.compile(r"[^A-Za-z0-9_~+=@-]+")
 

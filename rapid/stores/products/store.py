@@ -11,7 +11,7 @@ from rapid.stores.products.directory import DirectoryStore
 from rapid.stores.products.naming import StoredFile, summary_key
 from rapid.stores.products.s3 import S3Store, is_s3_uri, parse_store_url
 
-__all__ = ["ListableStore", "ProductsStore", "open_products", "summary_key"]
+__all__ = ["ProductsStore", "open_products", "summary_key"]
 
 
 class ProductsStore(Protocol):

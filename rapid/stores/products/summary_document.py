@@ -9,7 +9,6 @@ from typing import Any, TypeVar
 
 from pydantic_core import to_json
 
-from rapid.base.text.stored_records import dump_record
 from rapid.stores.products.naming import SummaryKeyFields, summary_key
 from rapid.stores.products.store import ProductsStore
 
@@ -45,4 +44,4 @@ def put_summary(summary: Summary, products: ProductsStore, *, read_stored: Calla
 
 
 def _serialise(summary: Any) -> bytes:
-    return to_json(dump_record(summary), inf_nan_mode="null")
+    return to_json(summary.model_dump(mode="json"), inf_nan_mode="null")

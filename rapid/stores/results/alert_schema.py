@@ -12,7 +12,6 @@ alert = camera_table(
     Column("document", JSON, nullable=False),
     Column("day_obs", Integer, nullable=True),
     Column("readings", JSON, nullable=True),
-    Column("details", JSON, nullable=True),  # fields that earlier releases would refuse in the document
     Index("ix_alert_over", "camera", "over_at"),
 )
 

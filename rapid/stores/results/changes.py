@@ -12,6 +12,7 @@ from typing import Any
 
 import sqlalchemy as sa
 
+from rapid.base.runtime.clock import utc_now
 from rapid.stores.results import schema
 from rapid.stores.results.changes_schema import (
     NIGHT_KEY_COLUMNS,
@@ -109,13 +110,13 @@ class DeliveryLedger(SqlStore):
 
     # Destinations
 
-    def begin(self, place: str, camera: str, *, since: datetime | None = None, first_night: int = 0) -> bool:
+    def begin(self, place: str, camera: str, *, first_night: int = 0) -> bool:
         """Add a destination to the ledger; return False if it is there already.
 
         Parameters
         ----------
-        since, first_night
-            Summaries that were gathered before ``since``, or belong to a night before ``first_night``, count as delivered.
+        first_night
+            The summaries of earlier nights count as delivered.
         """
         summary_columns = schema.exposure_summary.c
         delivered = sa.select(sa.literal(place), *(summary_change.c[name] for name in (*SUMMARY_KEY_COLUMNS, "n")))
@@ -123,11 +124,7 @@ class DeliveryLedger(SqlStore):
             *(summary_change.c[name] == summary_columns[name] for name in SUMMARY_KEY_COLUMNS),
             summary_columns.newest,
             summary_columns.camera == camera,
-        )
-        delivered = delivered.where(
-            sa.or_(
-                summary_columns.gathered_at < to_naive_utc(since or UNIX_EPOCH), summary_columns.day_obs < first_night
-            )
+            summary_columns.day_obs < first_night,
         )
         with self._begin(f"cannot write {calib_put.name}") as connection:
             if connection.execute(sa.select(calib_put).where(*_match_destination(calib_put, place, camera))).first():
@@ -259,7 +256,7 @@ class DeliveryLedger(SqlStore):
 
         In both cases the result is due again after its next change.
         """
-        now = to_naive_utc(datetime.now(UTC))
+        now = to_naive_utc(utc_now())
         rows = [
             {"place": place, "camera": camera, **asdict(due), "error": error and _to_printable(error), "at": now}
             for due, error in ended
@@ -292,13 +289,6 @@ class DeliveryLedger(SqlStore):
         self._mark_due_again(place, camera, failed)
         return len(failed)
 
-    def make_due(self, place: str, camera: str, summaries: Iterable[tuple[int, str, str]]) -> None:
-        """Make summaries due again if a destination turns out not to have them. Each is (exposure, pipeline, run)."""
-        of_destination = sa.select(summary_put).where(*_match_destination(summary_put, place, camera))
-        for exposure, pipeline, run in summaries:
-            rows = self._fetch(of_destination.filter_by(exposure=exposure, pipeline=pipeline, run=run))
-            self._mark_due_again(place, camera, list(map(_row_to_due, rows)))
-
     def _mark_due_again(self, place: str, camera: str, due_summaries: list[DueSummary]) -> None:
         increment_counter: Any = (
             night_change.update().values(n=night_change.c.n + 1).where(night_change.c.camera == camera)
@@ -318,12 +308,6 @@ class DeliveryLedger(SqlStore):
             if events := [due.n for due in due_summaries if due.day_obs == NO_NIGHT]:
                 conditions = (*_match_destination(calib_put, place, camera), calib_put.c.event >= min(events))
                 connection.execute(calib_put.update().where(*conditions).values(event=min(events) - 1))
-
-    # The former names of these methods.
-    places = list_destinations
-    note = record_outcomes
-    given_up = list_rejected
-    try_again = retry_rejected
 
 
 def _row_to_due(row: sa.Row[Any]) -> DueSummary:

@@ -11,8 +11,7 @@ import structlog
 from pydantic import ValidationError
 from pydantic_core import from_json
 
-from rapid.base.runtime.progress import Progress, Stage
-from rapid.base.text.stored_records import read_record
+from rapid.base.runtime.progress import Stage, StageProgress
 from rapid.base.text.validation_errors import format_first_error
 from rapid.definitions.exposure.calib_trials import CalibTrials
 from rapid.stores.results.models import DetectorResult, ExposureSummary, GatherReason
@@ -28,13 +27,13 @@ NOTE_METRIC = "summary_note"
 ALERT_DURATION_S = 3600.0
 """Time after its last reading for which a damaged row is reported."""
 
-_damaged_rows = Progress(Stage.RECORDS, silence_s=ALERT_DURATION_S)
+_damaged_rows = StageProgress(Stage.RECORDS, silence_s=ALERT_DURATION_S)
 
 
 def read_summary(row: Any) -> ExposureSummary:
     """Return the summary of a row with the columns of ``exposure_summary``; a substitute if its document is damaged."""
     try:
-        return read_record(ExposureSummary, row.document)
+        return ExposureSummary.model_validate_json(row.document)
     except (ValidationError, TypeError) as error:
         reason = f"stored summary cannot be read: {_describe_briefly(error)}"
         log.error("summary cannot be read", exposure_id=row.exposure, pipeline=row.pipeline, error=reason)
@@ -56,9 +55,9 @@ def read_results(rows: Iterable[Any]) -> list[DetectorResult]:
     results = []
     for row in rows:
         try:
-            result = read_record(DetectorResult, row.document)
+            result = DetectorResult.model_validate_json(row.document)
             result.areas = from_json(getattr(row, "areas", None) or "{}") or {}
-            result.calib_trials = _read_calib_trials(row, result)
+            result.calib_trials = CalibTrials.model_validate_json(getattr(row, "calib_trials", None) or "{}")
             result.has_expired_details = bool(getattr(row, "has_expired_details", None))
             result.raw_revision = getattr(row, "raw_revision", None) or 0
             results.append(result)
@@ -72,12 +71,6 @@ def read_results(rows: Iterable[Any]) -> list[DetectorResult]:
 
 def _report(what: str) -> None:
     _damaged_rows.fail(f"{what} cannot be read", waited_s=ALERT_DURATION_S)  # No retry can help, so it counts at once.
-
-
-def _read_calib_trials(row: Any, result: DetectorResult) -> CalibTrials:
-    if stored := from_json(getattr(row, "calib_trials", None) or "null"):
-        return read_record(CalibTrials, stored)
-    return CalibTrials.from_earlier_result(result.metrics)
 
 
 def _describe_briefly(error: ValueError | TypeError) -> str:

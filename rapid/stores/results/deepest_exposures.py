@@ -1,4 +1,4 @@
-"""Find the earlier exposures of a field that have the most stars, which make the best photometric references.
+"""Find the deepest earlier exposures of a field, which make the best photometric references.
 
 A field may have tens of thousands of exposures. While the telescope stays on it, a process therefore keeps the deepest of
 the older ones, and searches only among the newest.
@@ -14,7 +14,7 @@ import sqlalchemy as sa
 from payloads.verdict.features.models import CATALOGUE_SYSTEM, ExposureSetup
 from rapid.stores.results.feature_schema import (
     HAS_ARRIVED_EARLIER,
-    SeriesKey,
+    BaselineSeries,
     configuration_key,
     exposure_features,
     in_series,
@@ -39,9 +39,9 @@ _IN_SETUP = sa.and_(in_series(exposure_features), _COLUMNS.configuration == sa.b
 _IN_RA_RANGE = sa.or_(_RA_DISTANCE <= _RA_RADIUS, _RA_DISTANCE >= 360.0 - _RA_RADIUS)
 _HAS_TARGET = _COLUMNS.target == sa.bindparam("target")
 _EARLIER = (
-    sa.select(_COLUMNS.n_stars, _COLUMNS.exposure, _COLUMNS.ra_deg, _COLUMNS.dec_deg)
+    sa.select(_COLUMNS.depth_mmag, _COLUMNS.exposure, _COLUMNS.ra_deg, _COLUMNS.dec_deg)
     .where(_IN_SETUP, HAS_ARRIVED_EARLIER)
-    .order_by(_COLUMNS.n_stars.desc(), _COLUMNS.exposure.desc())
+    .order_by(_COLUMNS.depth_mmag.desc(), _COLUMNS.exposure.desc())
     .limit(sa.bindparam("limit"))
 )
 _OF_TARGET = _EARLIER.where(_HAS_TARGET)
@@ -57,7 +57,7 @@ _AMONG_NEWEST = _EARLIER.where(
 
 
 class _Candidate(NamedTuple):
-    n_stars: int
+    depth_mmag: int
     exposure: int
     ra_deg: float
     dec_deg: float
@@ -102,7 +102,7 @@ class _Search:
     n_reuses: int = 0
 
 
-_SEARCHES: WeakKeyDictionary[sa.Engine, dict[tuple[SeriesKey, str], _Search]] = WeakKeyDictionary()
+_SEARCHES: WeakKeyDictionary[sa.Engine, dict[tuple[BaselineSeries, str], _Search]] = WeakKeyDictionary()
 
 
 class DeepestExposures(SqlStore):
@@ -113,7 +113,7 @@ class DeepestExposures(SqlStore):
 
         If either of two exposures has no coordinates, their targets' names are compared. The stars then decide.
         """
-        key = SeriesKey.of(summary), configuration_key(setup.configuration)
+        key = BaselineSeries.of(summary), configuration_key(setup.configuration)
         parameters = key[0]._asdict() | {"configuration": key[1], "exposure": summary.exposure, "epoch": epoch}
         box, target = _Box.around(setup), target_key(setup.target)
         deepest = self._find_in_box(summary, box, parameters, ignored) if box else []
@@ -125,15 +125,15 @@ class DeepestExposures(SqlStore):
         return [row.exposure for row in rows if row.exposure not in ignored][:N_DEEPEST]
 
     def list_served_nights(
-        self, summary: ExposureSummary, setup: ExposureSetup, *, n_stars: int, ignored: frozenset[int]
+        self, summary: ExposureSummary, setup: ExposureSetup, *, depth_mmag: int, ignored: frozenset[int]
     ) -> set[int]:
         """Return the later nights for which `find` may give an exposure: those until enough deeper ones replace it."""
         box, centre = _Box.around(setup), _Box.around(setup, MARGIN - 1.0)
-        parameters = SeriesKey.of(summary)._asdict() | {
+        parameters = BaselineSeries.of(summary)._asdict() | {
             "configuration": configuration_key(setup.configuration),
             "target": target_key(setup.target) or None,
         }
-        is_deeper = sa.tuple_(_COLUMNS.n_stars, _COLUMNS.exposure) > (n_stars, summary.exposure)
+        is_deeper = sa.tuple_(_COLUMNS.depth_mmag, _COLUMNS.exposure) > (depth_mmag, summary.exposure)
         is_rival = _IN_BOX if centre else sa.and_(_HAS_TARGET, _COLUMNS.dec_deg.is_(None))
         rivals = sa.select(_COLUMNS.exposure, _COLUMNS.day_obs).where(_IN_SETUP, is_rival, is_deeper)
         rivals = rivals.order_by(without_index(_COLUMNS.exposure)).limit(N_DEEPEST + len(ignored))
@@ -151,7 +151,7 @@ class DeepestExposures(SqlStore):
     def _find_in_box(
         self, summary: ExposureSummary, box: _Box, parameters: dict[str, Any], ignored: frozenset[int]
     ) -> list[int]:
-        key = SeriesKey.of(summary), parameters["configuration"]
+        key = BaselineSeries.of(summary), parameters["configuration"]
 
         def search(query: sa.Select[Any], area: _Box, first: int = 0) -> list[_Candidate]:
             rows = self._fetch(
@@ -185,7 +185,7 @@ class DeepestExposures(SqlStore):
         """Drop all searches, because another process may have changed any features."""
         _SEARCHES.pop(self.engine, None)
 
-    def notice(self, series: SeriesKey, exposure: int) -> None:
+    def notice(self, series: BaselineSeries, exposure: int) -> None:
         """Drop the searches that an exposure's new features may have changed."""
         _SEARCHES[self.engine] = {
             key: search

@@ -116,7 +116,6 @@ class DetectorResultStore(SqlStore):
     @staticmethod
     def _write_result(connection: sa.Connection, result: DetectorResult) -> None:
         table = schema.detector_result
-        # Some fields have separate columns, because earlier releases refuse a document with an unknown field.
         row = record_to_row(
             table,
             result,

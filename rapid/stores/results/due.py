@@ -10,7 +10,6 @@ import structlog
 
 from rapid.stores.results.changes_schema import night_change, summary_change
 from rapid.stores.results.due_schema import DueWork, night_due, night_hindsight
-from rapid.stores.results.schema import exposure_summary
 from rapid.stores.results.settling_lease import SettlingLease
 from rapid.stores.results.sql import SqlStore, upsert
 
@@ -18,7 +17,6 @@ log = structlog.get_logger()
 
 _DUE = night_due.c
 _STORED = night_hindsight.c
-_SUMMARY = exposure_summary.c
 _IS_HINDSIGHT = _DUE.work == DueWork.HINDSIGHT.value
 _IS_MARK = _DUE.id == sa.bindparam("mark")
 _MARKED = (
@@ -38,7 +36,7 @@ class NightKey(NamedTuple):
     day_obs: int
 
 
-class Stage(NamedTuple):
+class SettlingStage(NamedTuple):
     """One half of the pass over a night: its hindsight, or all that precedes it and that other nights depend on."""
 
     night: NightKey
@@ -48,7 +46,7 @@ class Stage(NamedTuple):
 class DueStage(NamedTuple):
     """The marks of a stage that have one kind of work. ``error`` says why the last attempt has failed."""
 
-    stage: Stage
+    stage: SettlingStage
     first_id: int
     last_id: int
     is_awaited: bool
@@ -65,26 +63,19 @@ class Mark(NamedTuple):
 
 
 class HindsightStamp(NamedTuple):
-    """The id of a stored hindsight, and the checksums of the settings and the night's inputs that it was made from."""
+    """The id of a stored hindsight, and the checksum of the settings that it was made from."""
 
     revision: str
     settings: str
-    inputs: str
 
 
 # The totals of a season run these for every night, and building a statement takes longer than executing it.
 _IS_NIGHT = sa.and_(*(_STORED[name] == sa.bindparam(name) for name in NightKey._fields))
 _STAMP = sa.select(*(_STORED[name] for name in HindsightStamp._fields)).where(_IS_NIGHT)
 _DOCUMENTS = {name: sa.select(_STORED[name]).where(_IS_NIGHT) for name in ("grades", "verdicts", "comparisons")}
-_SUMMARY_COUNTS = (
-    sa.select(_SUMMARY.camera, _SUMMARY.run, _SUMMARY.day_obs, sa.func.count(), sa.func.sum(_SUMMARY.version))
-    .where(_SUMMARY.camera.in_(sa.bindparam("cameras", expanding=True)), _SUMMARY.newest)
-    .where(_SUMMARY.day_obs.in_(sa.bindparam("days", expanding=True)))
-    .group_by(_SUMMARY.camera, _SUMMARY.day_obs, _SUMMARY.run)
-)
 
 
-def _match_stage(stage: Stage) -> sa.ColumnElement[bool]:
+def _match_stage(stage: SettlingStage) -> sa.ColumnElement[bool]:
     of_night = (_DUE[name] == value for name, value in stage.night._asdict().items())
     return sa.and_(*of_night, _IS_HINDSIGHT if stage.is_hindsight else ~_IS_HINDSIGHT)
 
@@ -104,7 +95,9 @@ class DueStore(SqlStore):
     def list_due(self, camera: str) -> list[DueStage]:
         """Return what is due, oldest night first."""
         return [
-            DueStage(Stage(NightKey(camera, run, day), work == DueWork.HINDSIGHT), first, last, n_awaited > 0, error)
+            DueStage(
+                SettlingStage(NightKey(camera, run, day), work == DueWork.HINDSIGHT), first, last, n_awaited > 0, error
+            )
             for run, day, work, first, last, n_awaited, error in self._fetch(_MARKED, {"camera": camera})
         ]
 
@@ -142,17 +135,17 @@ class DueStore(SqlStore):
                 if not connection.execute(sa.select(_DUE.id).filter_by(**row, resume_at=None)).first():
                     connection.execute(night_due.insert(), row)
 
-    def set_awaited(self, stage: Stage) -> None:
+    def set_awaited(self, stage: SettlingStage) -> None:
         """Tell the holder of the lease that somebody is waiting for a stage."""
         # One mark is enough, and an update of several could deadlock with the pass.
         newest = sa.select(sa.func.max(_DUE.id)).where(_match_stage(stage)).scalar_subquery()
         self._change(night_due.update().where(_DUE.id == newest).values(is_awaited=True))
 
-    def set_error(self, stage: Stage, error: str) -> None:
+    def set_error(self, stage: SettlingStage, error: str) -> None:
         """Record why a stage has failed. It stays due."""
         self._change(night_due.update().where(_match_stage(stage)).values(error=error[:500], is_awaited=None))
 
-    def begin(self, stage: Stage, lease: SettlingLease) -> list[Mark]:
+    def begin(self, stage: SettlingStage, lease: SettlingLease) -> list[Mark]:
         """Return the marks that a pass will clear. Those that are added from now on need another pass."""
         is_begun = _DUE.resume_at.is_not(None)
         with lease.fenced() as connection:
@@ -160,7 +153,7 @@ class DueStore(SqlStore):
             rows = connection.execute(sa.select(night_due).where(_match_stage(stage), is_begun))
             return [Mark(row.id, DueWork(row.work), row.exposure, row.resume_at) for row in rows]
 
-    def save_position(self, stage: Stage, exposure: int, lease: SettlingLease) -> None:
+    def save_position(self, stage: SettlingStage, exposure: int, lease: SettlingLease) -> None:
         """Record that the marks which were begun are dealt with up to, but not including, an exposure."""
         passed = night_due.update().where(_match_stage(stage), _DUE.resume_at < exposure)
         with lease.fenced() as connection:
@@ -179,14 +172,13 @@ class DueStore(SqlStore):
         lease: SettlingLease,
         *,
         settings: str,
-        inputs: str,
         comparisons: dict[str, str],
         grades: bytes,
         verdicts: bytes,
     ) -> None:
         """Store the hindsight of a night, and clear some marks."""
-        row = night._asdict() | HindsightStamp(uuid.uuid4().hex, settings, inputs)._asdict()
-        row |= {"comparisons": comparisons, "grades": zlib.compress(grades), "verdicts": zlib.compress(verdicts)}
+        row = night._asdict() | HindsightStamp(uuid.uuid4().hex, settings)._asdict()
+        row |= {"comparisons": comparisons, "grades": zlib.compress(grades, 1), "verdicts": zlib.compress(verdicts, 1)}
         with lease.fenced() as connection:
             upsert(connection, night_hindsight, [row], NightKey._fields)
             _clear(connection, marks)
@@ -195,12 +187,6 @@ class DueStore(SqlStore):
         """Return how often each summary of a night has changed, by exposure and pipeline."""
         rows = self._fetch(sa.select(summary_change).filter_by(**night._asdict()))
         return {(row.exposure, row.pipeline): row.n for row in rows}
-
-    def count_summaries(self, nights: Collection[NightKey]) -> dict[NightKey, tuple[int, int]]:
-        """Return the number of newest summaries and the sum of their versions, for those of some nights that have any."""
-        parameters = {"cameras": list({night.camera for night in nights}), "days": [night.day_obs for night in nights]}
-        rows = self._fetch(_SUMMARY_COUNTS, parameters)
-        return {NightKey(camera, run, day_obs): (n, int(versions)) for camera, run, day_obs, n, versions in rows}
 
     def read_stamp(self, night: NightKey) -> HindsightStamp | None:
         """Return the stamp of a night's hindsight; None if none is stored."""

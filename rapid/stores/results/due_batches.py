@@ -1,14 +1,14 @@
 """The work that batches still need, whatever the job queue knows of it.
 
 A summary is due from the transaction that stores a later result. A job that has ended without its raw is due when that
-raw returns.
+raw returns. The exposures of an exclusion are due when it is undone.
 """
 
 from collections.abc import Collection, Sequence
 from typing import Any
 
 import sqlalchemy as sa
-from sqlalchemy import BigInteger, Column, Integer, String, UniqueConstraint
+from sqlalchemy import BigInteger, Column, DateTime, Integer, String, UniqueConstraint
 
 from rapid.stores.results.models import DetectorResult, ExposureSummary
 from rapid.stores.results.schema import BATCH_COLUMNS, camera_table, exposure_summary
@@ -28,6 +28,9 @@ missed_job = camera_table(
     Column("raw_uri", String(4200), nullable=False),
     UniqueConstraint(*BATCH_COLUMNS, "detector", name="uq_missed_job"),
 )
+undone_exclusion = camera_table(
+    "undone_exclusion", Column("detector", Integer, nullable=False), Column("valid_from", DateTime, nullable=False)
+)
 
 _SUMMARY_COLUMNS = [exposure_summary.c[name] for name in BATCH_COLUMNS]
 _MARK_IF_SUMMARISED = due_summary.insert().from_select(
@@ -44,7 +47,7 @@ def mark_summary_due(connection: sa.Connection, result: DetectorResult) -> None:
 
 
 class DueBatchStore(SqlStore):
-    """Reads and clears the marks. Each is a row with an ``id`` and the columns that identify its batch."""
+    """Reads and clears the marks. Each is a row with an ``id`` and the columns that identify its work."""
 
     def list_summaries(self, camera: str) -> Sequence[Any]:
         """Return the marks of a camera's due summaries."""
@@ -56,7 +59,7 @@ class DueBatchStore(SqlStore):
         return [row.id for row in self._fetch(statement)]
 
     def clear(self, table: sa.Table, mark_ids: Collection[int]) -> None:
-        """Delete marks of `due_summary` or `missed_job`."""
+        """Delete marks of one of this module's tables."""
         if mark_ids:
             self._change(table.delete().where(table.c.id.in_(mark_ids)))
 
@@ -68,3 +71,7 @@ class DueBatchStore(SqlStore):
         """Return the marks of the jobs that have ended without their raws, newest exposure first."""
         statement = sa.select(missed_job).filter_by(camera=camera, **columns)
         return self._fetch(statement.order_by(missed_job.c.exposure.desc()))
+
+    def list_undone_exclusions(self, camera: str) -> Sequence[Any]:
+        """Return the marks of the exclusions that were undone, and may still apply to stored results."""
+        return self._fetch(sa.select(undone_exclusion).filter_by(camera=camera))

@@ -13,7 +13,7 @@ from rapid.definitions.exposure.ids import exposure_id_to_day_obs
 from rapid.definitions.exposure.models import may_be_on_sky
 from rapid.stores.results.changes_schema import night_change
 from rapid.stores.results.models import ExposureSummary
-from rapid.stores.results.schema import exposure_summary, metadata
+from rapid.stores.results.schema import metadata
 
 WHOLE_NIGHT = 0
 """The exposure of a mark that concerns all exposures of its night."""
@@ -65,7 +65,6 @@ night_hindsight = Table(
     Column("day_obs", Integer, primary_key=True, autoincrement=False),
     Column("revision", String(32), nullable=False),
     Column("settings", String(32), nullable=False),
-    Column("inputs", String(32), nullable=False),
     Column("comparisons", JSON, nullable=False),
     Column("grades", LargeBinary, nullable=False),
     Column("verdicts", LargeBinary, nullable=False),
@@ -100,16 +99,9 @@ def mark_nights_from(connection: sa.Connection, camera: str, first_day_obs: int)
     _mark_where(connection, DueWork.HINDSIGHT, WHOLE_NIGHT, _NIGHTS.camera == camera, _NIGHTS.day_obs >= first_day_obs)
 
 
-def mark_all_nights(connection: sa.Connection) -> None:
-    """Mark every night for a repair, because an earlier version may have left it unfinished."""
-    _mark_where(connection, DueWork.FEATURES, WHOLE_NIGHT)
-
-
-def mark_regathered_nights(connection: sa.Connection) -> None:
-    """Mark the nights with several versions of a summary, of which the last may have lost results."""
-    summaries = exposure_summary.c
-    of_night = (summaries[name] == _NIGHTS[name] for name in ("camera", "run", "day_obs"))
-    _mark_where(connection, DueWork.FEATURES, WHOLE_NIGHT, sa.exists().where(*of_night, summaries.version > 1))
+def mark_all_nights(connection: sa.Connection, work: DueWork = DueWork.FEATURES) -> None:
+    """Mark every night of every camera."""
+    _mark_where(connection, work, WHOLE_NIGHT)
 
 
 def _mark_where(connection: sa.Connection, work: DueWork, exposure: int, *conditions: sa.ColumnElement[bool]) -> None:

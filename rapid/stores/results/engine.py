@@ -1,14 +1,12 @@
-"""Open the database of the results store, with its tables at the newest migration.
+"""Open the database of the results store, with its tables at the newest revision."""
 
-If several roles start together, one of them migrates the database while the others wait. A migration gives way to the
-roles that are running: if a table is in use for long, as during a backup, it releases its locks and tries again.
-"""
-
+import contextlib
 import os
+import shutil
 import socket
 import sqlite3
-import threading
-import time
+import tempfile
+import weakref
 from importlib.util import find_spec
 from pathlib import Path
 from typing import Any
@@ -16,18 +14,15 @@ from weakref import WeakKeyDictionary
 
 import sqlalchemy as sa
 import structlog
-from sqlalchemy.exc import DBAPIError, SQLAlchemyError
+from sqlalchemy.exc import SQLAlchemyError
 
 from rapid.base.runtime.rotated_logins import renew_login
 from rapid.errors import ConfigurationError, Store, StoreError
 from rapid.stores.results.connection_timeouts import LIBPQ_TIMEOUTS
-from rapid.stores.results.migrations import (
-    KNOWN_REVISIONS,
-    NEWEST_REVISION,
-    find_missing_additions,
-    migrate,
-    version_table,
-)
+from rapid.stores.results.location import copy_database, find_read_only_database
+from rapid.stores.results.migrations import NEWEST_REVISION
+from rapid.stores.results.migrations.progress import read_revision
+from rapid.stores.results.migrations.upgrade import upgrade
 from rapid.stores.results.network_folder import find_network_type
 from rapid.stores.results.sql import serialise_json
 
@@ -35,30 +30,6 @@ log = structlog.get_logger()
 
 BUSY_TIMEOUT_S = 30.0
 """Maximum time for which a writer waits for another one before it raises an error."""
-
-BUSY_RETRY_S = 0.02
-"""Delay between attempts to switch a file to write-ahead logging, for which SQLite itself does not wait."""
-
-MIGRATION_LOCK = 0x7261706964
-"""PostgreSQL advisory lock ("rapid" in ASCII), so that roles that start together migrate one after the other."""
-
-MIGRATION_LOCK_MARGIN_MS = 500
-"""Time by which a migration waits longer for a table than the server's ``deadlock_timeout``, which is 1 s by default.
-
-Only after that timeout does PostgreSQL interrupt an autovacuum. Meanwhile, all other users of the table wait too.
-"""
-
-MAX_MIGRATION_LOCK_TIMEOUT_MS = 5500
-"""Limit of that wait, because a long ``deadlock_timeout`` must not stop the running roles during a backup."""
-
-MIGRATION_PAUSE_S = 4.0
-"""Time for which no role tries to migrate after that timeout."""
-
-MIGRATION_POLL_S = 0.5
-"""Interval at which a role looks whether another has finished the migration."""
-
-LOCK_CONFLICT_STATES = frozenset({"55P03", "40P01"})
-"""The SQLSTATEs of a lock's timeout and of a deadlock."""
 
 READ_ONLY_STATE = "25006"
 
@@ -72,6 +43,58 @@ def open_engine(url: str) -> sa.Engine:
     """Return an engine for a URL; see `rapid.stores.results.store.open_results`."""
     if url == ":memory:":
         url = "sqlite://"  # SQLite's own name for a store in memory, not that of a file
+    engine = _create_engine(url)
+    if (file := find_read_only_database(url)) is not None and not _is_up_to_date(engine):
+        engine.dispose()
+        return _open_upgraded_copy(file)
+    _migrate(engine)
+    return engine
+
+
+def needs_migration(url: str) -> bool:
+    """Return whether a database has the tables of an older version, without changing them; raises `StoreError`."""
+    engine = _create_engine(url)
+    try:
+        with engine.connect() as connection:
+            revision = read_revision(connection)
+    except (SQLAlchemyError, OSError) as error:
+        raise StoreError(f"results store {engine.url!r}: {error}", store=Store.RESULTS) from error
+    finally:
+        engine.dispose()
+    return revision is not None and revision < NEWEST_REVISION
+
+
+def _is_up_to_date(engine: sa.Engine) -> bool:
+    """Return whether a database can be read as it is. SQLite cannot if it may not create its files beside it."""
+    with contextlib.suppress(SQLAlchemyError), engine.connect() as connection:
+        return read_revision(connection) == NEWEST_REVISION
+    return False
+
+
+def _open_upgraded_copy(file: Path) -> sa.Engine:
+    """Return an engine for a temporary copy of a read-only file. It refuses writes, which would be lost."""
+    folder = Path(tempfile.mkdtemp(prefix="rapid-results-"))
+    engine = _create_engine(str(folder / file.name))
+    weakref.finalize(engine, shutil.rmtree, folder, ignore_errors=True)
+    copy_database(file, folder)
+    _migrate(engine, saves_copy=False)
+    engine.dispose()
+    sa.event.listen(engine, "connect", lambda connection, _record: connection.execute("PRAGMA query_only=ON"))
+    return engine
+
+
+def _migrate(engine: sa.Engine, *, saves_copy: bool = True) -> None:
+    try:
+        upgrade(engine, saves_copy=saves_copy)
+    except (SQLAlchemyError, sqlite3.Error, OSError) as error:
+        engine.dispose()
+        raise StoreError(f"results store {engine.url!r}: {error}", store=Store.RESULTS) from error
+    except ConfigurationError:
+        engine.dispose()
+        raise
+
+
+def _create_engine(url: str) -> sa.Engine:
     is_sqlite = "://" not in url or url.startswith("sqlite")
     try:
         parsed = sa.make_url(url) if "://" in url else sa.URL.create("sqlite", database=str(Path(url).absolute()))
@@ -83,7 +106,7 @@ def open_engine(url: str) -> sa.Engine:
             parsed = parsed.set(drivername="postgresql+psycopg")
         if is_sqlite and parsed.database:
             folder = Path(parsed.database).parent
-            folder.mkdir(parents=True, exist_ok=True)
+            folder.mkdir(mode=0o700, parents=True, exist_ok=True)  # The store has observers' notes.
             if file_system := find_network_type(folder):
                 log.warning(
                     "results store is SQLite on a network file system: use it from one host only, or PostgreSQL",
@@ -105,11 +128,6 @@ def open_engine(url: str) -> sa.Engine:
         raise StoreError(f"results store: {error}", store=Store.RESULTS) from error
     if is_sqlite:
         sa.event.listen(engine, "connect", _configure_sqlite)
-    try:
-        _migrate(engine)
-    except (SQLAlchemyError, OSError) as error:
-        engine.dispose()
-        raise StoreError(f"results store {engine.url!r}: {error}", store=Store.RESULTS) from error
     return engine
 
 
@@ -171,75 +189,3 @@ def _configure_sqlite(connection: Any, _record: Any) -> None:
     for pragma in (f"busy_timeout={int(BUSY_TIMEOUT_S * 1000)}", "journal_mode=WAL", "synchronous=NORMAL"):
         cursor.execute(f"PRAGMA {pragma}")
     cursor.close()
-
-
-def _read_revision(connection: sa.Connection) -> str | None:
-    """Return the database's schema revision; None if it has no tables yet."""
-    # Check for the table first: once it exists, no other role removes it.
-    if not sa.inspect(connection).has_table(version_table.name):
-        return None
-    return connection.execute(sa.select(version_table.c.version_num)).scalar()
-
-
-def _migrate(engine: sa.Engine) -> None:
-    """Migrate a database if it needs that. Raise `TimeoutError` if it stays in use for `BUSY_TIMEOUT_S`."""
-    deadline_s = time.monotonic() + BUSY_TIMEOUT_S
-    timer = threading.Event()
-    while time.monotonic() < deadline_s:
-        try:
-            if _try_migration(engine):
-                return
-            timer.wait(MIGRATION_POLL_S)
-        except DBAPIError as error:
-            code = getattr(error.orig, "sqlite_errorcode", 0) & 0xFF  # the higher bits give details
-            if code not in {sqlite3.SQLITE_BUSY, sqlite3.SQLITE_LOCKED}:
-                raise
-            timer.wait(BUSY_RETRY_S)
-    raise TimeoutError("the database is locked, perhaps by a backup, so its tables cannot be upgraded yet")
-
-
-def _try_migration(engine: sa.Engine) -> bool:
-    """Return whether the database is at the newest migration now."""
-    with engine.connect() as connection:
-        revision = _read_revision(connection)
-        missing_additions = find_missing_additions(connection)
-    if revision == NEWEST_REVISION and not missing_additions:
-        return True
-    if revision is not None and revision not in KNOWN_REVISIONS:
-        engine.dispose()
-        raise ConfigurationError("results_url", f"the database is at migration {revision}, newer than this software")
-
-    with engine.begin() as connection:
-        if engine.dialect.name == "postgresql":
-            return _try_postgresql_migration(connection)
-        connection.exec_driver_sql("BEGIN IMMEDIATE")  # The check and the migration must be one transaction.
-        _apply_missing_migrations(connection)
-    return True
-
-
-def _try_postgresql_migration(connection: sa.Connection) -> bool:
-    # Roles that waited for this lock would occupy all connections of a pooler.
-    if not connection.scalar(sa.select(sa.func.pg_try_advisory_xact_lock(MIGRATION_LOCK))):
-        return False
-
-    deadlock_timeout_ms = connection.scalar(sa.text("SELECT setting FROM pg_settings WHERE name = 'deadlock_timeout'"))
-    lock_timeout_ms = min(int(deadlock_timeout_ms) + MIGRATION_LOCK_MARGIN_MS, MAX_MIGRATION_LOCK_TIMEOUT_MS)
-    connection.exec_driver_sql(f"SET LOCAL lock_timeout = {lock_timeout_ms}")
-    try:
-        with connection.begin_nested():
-            _apply_missing_migrations(connection)
-    except DBAPIError as error:
-        state = getattr(error.orig, "sqlstate", None) or getattr(error.orig, "pgcode", None)
-        if state not in LOCK_CONFLICT_STATES:
-            raise
-        # The tables are free again. The advisory lock is kept, or many starting roles would block them in turn.
-        threading.Event().wait(MIGRATION_PAUSE_S)
-        return False
-    return True
-
-
-def _apply_missing_migrations(connection: sa.Connection) -> None:
-    revision = _read_revision(connection)
-    missing_additions = find_missing_additions(connection)
-    if revision != NEWEST_REVISION or missing_additions:  # no other role has migrated it meanwhile
-        migrate(connection, revision, missing_additions)

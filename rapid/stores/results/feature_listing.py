@@ -12,7 +12,7 @@ from weakref import WeakKeyDictionary
 import sqlalchemy as sa
 
 from payloads.verdict.features.models import IDS_PER_EPOCH
-from rapid.stores.results.feature_schema import CLOCK_EPOCH, SeriesKey, exposure_features, in_series
+from rapid.stores.results.feature_schema import CLOCK_EPOCH, BaselineSeries, exposure_features, in_series
 from rapid.stores.results.sql import SqlStore
 
 MAX_KEPT_NIGHTS = 8
@@ -70,13 +70,13 @@ class NightListing:
         return NightListing({**self.entries, exposure: (position, configuration)}, positions, sum_of_ids)
 
 
-_LISTINGS: WeakKeyDictionary[sa.Engine, dict[tuple[SeriesKey, int], NightListing]] = WeakKeyDictionary()
+_LISTINGS: WeakKeyDictionary[sa.Engine, dict[tuple[BaselineSeries, int], NightListing]] = WeakKeyDictionary()
 
 
 class FeatureListing(SqlStore):
     """The listings that this process keeps of one database."""
 
-    def read(self, series: SeriesKey, day_obs: int) -> NightListing:
+    def read(self, series: BaselineSeries, day_obs: int) -> NightListing:
         """Return the present listing of a night."""
         known, parameters = self._recall(series, day_obs), series._asdict() | {"day_obs": day_obs}
         count, sum_of_ids = self._fetch(_CHECKSUM, parameters)[0]
@@ -92,10 +92,10 @@ class FeatureListing(SqlStore):
         self.keep(series, day_obs, listing)
         return listing
 
-    def _recall(self, series: SeriesKey, day_obs: int) -> NightListing:
+    def _recall(self, series: BaselineSeries, day_obs: int) -> NightListing:
         return _LISTINGS.get(self.engine, {}).get((series, day_obs)) or NightListing()
 
-    def keep(self, series: SeriesKey, day_obs: int, listing: NightListing) -> None:
+    def keep(self, series: BaselineSeries, day_obs: int, listing: NightListing) -> None:
         """Note what this process has stored, so that the night need not be listed again."""
         others = [item for item in _LISTINGS.get(self.engine, {}).items() if item[0] != (series, day_obs)]
         _LISTINGS[self.engine] = dict([*others[1 - MAX_KEPT_NIGHTS :], ((series, day_obs), listing)])

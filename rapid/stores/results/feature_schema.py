@@ -16,7 +16,7 @@ if TYPE_CHECKING:  # every role defines these tables, but only some need the ver
     from payloads.verdict.features.models import Features
 
 
-class SeriesKey(NamedTuple):
+class BaselineSeries(NamedTuple):
     """What identifies one series of exposures. Baselines are not shared between series."""
 
     camera: str
@@ -24,12 +24,12 @@ class SeriesKey(NamedTuple):
     pipeline: str
 
     @classmethod
-    def of(cls, summary: ExposureSummary) -> "SeriesKey":
+    def of(cls, summary: ExposureSummary) -> "BaselineSeries":
         """Return the series of a summary."""
         return cls(summary.camera, summary.run, summary.pipeline)
 
 
-SERIES_KEY_COLUMNS = SeriesKey._fields
+SERIES_KEY_COLUMNS = BaselineSeries._fields
 
 
 def _series_columns() -> list[Column[Any]]:
@@ -46,14 +46,14 @@ exposure_features = Table(
     Column("ra_deg", Float),
     Column("dec_deg", Float),
     Column("target", String(160)),
-    Column("n_stars", Integer, nullable=False),
+    Column("depth_mmag", Integer, nullable=False),
     Column("system", BigInteger),  # the photometric reference: the star catalogue, or a reference exposure's id
     Column("dimming_mag", Float),
     Column("summary_version", Integer),  # of the summary that the features were extracted from
     Column("document", JSON, nullable=False),
     Index("ix_exposure_features_night", *SERIES_KEY_COLUMNS, "day_obs", "exposure"),
     Index("ix_exposure_features_pointing", "camera", "configuration", "dec_deg"),
-    Index("ix_exposure_features_target", *SERIES_KEY_COLUMNS, "configuration", "target", "n_stars", "exposure"),
+    Index("ix_exposure_features_target", *SERIES_KEY_COLUMNS, "configuration", "target", "depth_mmag", "exposure"),
     Index("ix_exposure_features_system", "camera", "system", "dimming_mag"),
 )
 
@@ -79,7 +79,7 @@ HAS_ARRIVED_EARLIER = sa.or_(
 
 
 def in_series(table: Table) -> sa.ColumnElement[bool]:
-    """Return the condition that a row is of the series in the parameters that `SeriesKey` names."""
+    """Return the condition that a row is of the series in the parameters that `BaselineSeries` names."""
     return sa.and_(*(table.c[name] == sa.bindparam(name) for name in SERIES_KEY_COLUMNS))
 
 
@@ -93,8 +93,10 @@ def target_key(target: str | None) -> str:
     return normalise_target(target)[:160]
 
 
-def make_features_row(series: SeriesKey, features: "Features") -> dict[str, Any]:
+def make_features_row(series: BaselineSeries, features: "Features") -> dict[str, Any]:
     """Return the row of ``exposure_features``."""
+    from payloads.verdict.features.depth import measure_depth_mmag  # as above
+
     photometry = features.photometry
     return series._asdict() | {
         "day_obs": features.day_obs,
@@ -103,14 +105,14 @@ def make_features_row(series: SeriesKey, features: "Features") -> dict[str, Any]
         "ra_deg": features.setup.ra_deg,
         "dec_deg": features.setup.dec_deg,
         "target": target_key(features.setup.target),
-        "n_stars": features.sources.n_star_like if features.sources else 0,
+        "depth_mmag": measure_depth_mmag(features),
         "system": None if photometry is None else photometry.system,
         "dimming_mag": None if photometry is None else photometry.dimming_mag.value,
         "document": JsonText(features.model_dump_json(exclude_defaults=True)),
     }
 
 
-def make_baselines_row(series: SeriesKey, night: "NightBaselines") -> dict[str, Any]:
+def make_baselines_row(series: BaselineSeries, night: "NightBaselines") -> dict[str, Any]:
     """Return the row of ``night_baselines``."""
     key = {"day_obs": night.day_obs, "configuration": configuration_key(night.configuration)}
     return series._asdict() | key | {"document": JsonText.of(night)}

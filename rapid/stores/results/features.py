@@ -6,13 +6,13 @@ Exposures that observers have excluded, overridden or forgotten are left out of 
 not grow with the length of a night or with the age of the installation.
 """
 
-import math
 from bisect import bisect_left
 from collections.abc import Collection, Iterable, Iterator, Sequence
-from functools import lru_cache
+from functools import lru_cache, partial
 from itertools import groupby, islice
 from operator import attrgetter
 from typing import Any
+from weakref import WeakValueDictionary
 
 import sqlalchemy as sa
 import structlog
@@ -26,18 +26,17 @@ from payloads.verdict.baselines import (
     summarise_night,
 )
 from payloads.verdict.dark_sky import baselines_with_dark_sky, with_dark_sky
-from payloads.verdict.estimators import N_LASTING_EXPOSURES
+from payloads.verdict.estimators import CLEAR_WIDTH_MAG
 from payloads.verdict.features.models import CATALOGUE_SYSTEM, IDS_PER_EPOCH, ExposureSetup, Features, Units
 from payloads.verdict.requirements import Requirements
 from payloads.verdict.star_shapes import is_out_of_focus
-from rapid.base.text.stored_records import read_record
 from rapid.definitions.exposure.arrival_stamp import get_clock_epoch
 from rapid.stores.results.deepest_exposures import DeepestExposures
 from rapid.stores.results.feature_listing import FeatureListing, NightListing
 from rapid.stores.results.feature_schema import (
     HAS_ARRIVED_EARLIER,
     SERIES_KEY_COLUMNS,
-    SeriesKey,
+    BaselineSeries,
     configuration_key,
     exposure_features,
     in_series,
@@ -46,14 +45,13 @@ from rapid.stores.results.feature_schema import (
     night_baselines,
 )
 from rapid.stores.results.models import IMPORTED_PIPELINE, ExposureSummary, GatherReason
+from rapid.stores.results.night_sample import WholeNightSample, sample_earlier
 from rapid.stores.results.nights import without_index
 from rapid.stores.results.observer_input import ObserverInput, read_observer_input
 from rapid.stores.results.sql import DamagedPageError, SqlStore, cast_to_text, upsert
 
 log = structlog.get_logger()
 
-N_NEWEST, N_SAMPLED = 40, 80
-"""A verdict reads the `N_NEWEST` nearest exposures of its night, and a sample of at most `N_SAMPLED` others."""
 MAX_BASELINE_NIGHTS, MAX_SAME_FIELD_EXPOSURES = 200, 40
 """Maximum number of nights that are read for one filter, and of the clearest exposures of one field."""
 MAX_ACCEPTED = 200
@@ -113,33 +111,25 @@ _LATER_BASELINES = (
 )
 
 
-def sample_night(n_others: int, n_earlier: int) -> list[int]:
-    """Return the indices of the other exposures that are nearest to one, at both ends, and in an even sample.
-
-    Examples
-    --------
-    >>> sample_night(3, 3), len(sample_night(10_000, 10_000)) <= N_NEWEST + N_SAMPLED + N_LASTING_EXPOSURES
-    ([0, 1, 2], True)
-    """
-    indices, start = range(n_others), max(min(n_earlier - N_NEWEST // 2, n_others - N_NEWEST), 0)
-    # The step is a power of two, so that the same exposures stay in the sample as the night grows.
-    step = 2 ** math.ceil(math.log2(max((n_others - N_NEWEST) / N_SAMPLED, 1.0)))
-    last = indices[-N_LASTING_EXPOSURES:] if start + N_NEWEST < n_others else ()
-    return sorted({*indices[:N_LASTING_EXPOSURES], *indices[::step], *indices[start : start + N_NEWEST], *last})
+_FEATURES_IN_USE: WeakValueDictionary[tuple[str, DarkSkies], Features] = WeakValueDictionary()
+"""The records that something still holds, such as the hindsight of a night that is longer than the cache."""
 
 
 # The key is the stored text, so a change by any process is noticed.
 @lru_cache(maxsize=MAX_PARSED_DOCUMENTS)
 def _parse_features(document: str, dark_skies: DarkSkies) -> Features:
-    return with_dark_sky(read_record(Features, document), dict(dark_skies))
+    if (record := _FEATURES_IN_USE.get((document, dark_skies))) is None:
+        record = with_dark_sky(Features.model_validate_json(document), dict(dark_skies))
+        _FEATURES_IN_USE[document, dark_skies] = record
+    return record
 
 
 @lru_cache(maxsize=MAX_PARSED_DOCUMENTS)
 def _parse_baselines(document: str, dark_skies: DarkSkies) -> NightBaselines:
-    return baselines_with_dark_sky(read_record(NightBaselines, document), dict(dark_skies))
+    return baselines_with_dark_sky(NightBaselines.model_validate_json(document), dict(dark_skies))
 
 
-def make_selector(series: SeriesKey, day_obs: int, exposure: int = 0) -> ExposureSummary:
+def make_selector(series: BaselineSeries, day_obs: int, exposure: int = 0) -> ExposureSummary:
     """Return an empty summary, with the fields by which `FeatureStore` selects."""
     return ExposureSummary(
         **series._asdict(),
@@ -173,10 +163,11 @@ class FeatureStore(SqlStore):
         levels = {} if requirements is None else requirements.dark_sky_e_s
         self._dark_skies: dict[str, DarkSkies] = {camera: tuple(bands.items()) for camera, bands in levels.items()}
         self._observer_input: dict[str, ObserverInput] = {}
-        self._listings: dict[tuple[SeriesKey, int], NightListing] = {}
-        self._records: dict[SeriesKey, dict[int, Features]] = {}
+        self._listings: dict[tuple[BaselineSeries, int], NightListing] = {}
+        self._records: dict[BaselineSeries, dict[int, Features]] = {}
         self._baselines: dict[tuple[object, ...], list[NightBaselines]] = {}
-        self._clearest: dict[tuple[SeriesKey, int], list[int]] = {}
+        self._clearest: dict[tuple[BaselineSeries, int, int], list[int]] = {}
+        self._samples: dict[tuple[BaselineSeries, int], WholeNightSample] = {}
         self._renewed: list[NightBaselines] = []
 
     def observer_input(self, camera: str) -> ObserverInput:
@@ -201,18 +192,19 @@ class FeatureStore(SqlStore):
 
     def hold(self, summary: ExposureSummary, features: Features) -> None:
         """Let this instance treat the features of an exposure as stored, so that the caller can write many at once."""
-        series, position = SeriesKey.of(summary), features.clock_epoch * IDS_PER_EPOCH + summary.exposure
+        series, position = BaselineSeries.of(summary), features.clock_epoch * IDS_PER_EPOCH + summary.exposure
         listing = self._list_night(summary).with_entry(position, configuration_key(features.setup.configuration))
         self._listings[series, summary.day_obs] = listing
+        self._samples.pop((series, summary.day_obs), None)
         self._records.setdefault(series, {})[summary.exposure] = features
 
     def put(self, summary: ExposureSummary, features: Features, *, with_baselines: bool = True) -> None:
         """Store the features of an exposure and its night's baselines, unless a later summary has already done so."""
         self.hold(summary, features)
-        series, listing = SeriesKey.of(summary), self._list_night(summary)
+        series, listing = BaselineSeries.of(summary), self._list_night(summary)
         nights = [*self._renewed, self.learn(summary, features.setup.configuration)] if with_baselines else []
         self._listings, self._records, self._baselines, self._renewed = {}, {}, {}, []
-        self._clearest = {}
+        self._clearest, self._samples = {}, {}
 
         key = series._asdict() | {"exposure": summary.exposure}
         row = make_features_row(series, features) | key | {"day_obs": summary.day_obs}
@@ -233,7 +225,7 @@ class FeatureStore(SqlStore):
         nights = [
             self.learn(summary, record.setup.configuration) for record in self._read_ids(summary, samples.values())
         ]
-        rows = [make_baselines_row(SeriesKey.of(summary), night) for night in nights]
+        rows = [make_baselines_row(BaselineSeries.of(summary), night) for night in nights]
         self._upsert(night_baselines, rows, (*SERIES_KEY_COLUMNS, "day_obs", "configuration"))
 
     def list_systems(self, camera: str, day_obs: int, *, run: str) -> set[tuple[str, int | None]]:
@@ -258,7 +250,7 @@ class FeatureStore(SqlStore):
 
     def read_version(self, summary: ExposureSummary) -> int | None:
         """Return the version of the summary from which an exposure's features are; None for an old record."""
-        rows = self._fetch(_VERSION, SeriesKey.of(summary)._asdict() | {"exposure": summary.exposure})
+        rows = self._fetch(_VERSION, BaselineSeries.of(summary)._asdict() | {"exposure": summary.exposure})
         return rows[0].summary_version if rows else None
 
     def night(self, camera: str, day_obs: int, *, run: str = "prompt", pipeline: str | None = None) -> list[Features]:
@@ -269,22 +261,33 @@ class FeatureStore(SqlStore):
 
     def tonight(self, summary: ExposureSummary, *, with_hindsight: bool = False) -> list[Features]:
         """Return a sample of the night's earlier exposures, and ``with_hindsight`` of the later ones, oldest first."""
-        return self._sample(summary, self._list_ignored(summary.camera, summary.day_obs), with_hindsight=with_hindsight)
+        if with_hindsight:
+            return self._read_in_order(summary, self._sample_whole(summary).list_others(self._find_position(summary)))
+        return self._sample_earlier(summary, self._list_ignored(summary.camera, summary.day_obs))
 
     def references_tonight(self, summary: ExposureSummary) -> list[Features]:
         """Return a sample of the night's earlier exposures to whose stars an exposure may be tied, oldest first."""
-        return self._sample(summary, self._list_unfit(summary), with_hindsight=False)
+        return self._sample_earlier(summary, self._list_unfit(summary))
 
     def _list_unfit(self, summary: ExposureSummary) -> frozenset[int]:
         """Return the exposures that are no references for one. If it is among them, it keeps all that it had."""
         unfit = self.observer_input(summary.camera).unfit
         return frozenset() if summary.exposure in unfit else unfit
 
-    def _sample(self, summary: ExposureSummary, left_out: Iterable[int], *, with_hindsight: bool) -> list[Features]:
+    def _find_position(self, summary: ExposureSummary) -> int:
+        return self.find_clock_epoch(summary) * IDS_PER_EPOCH + summary.exposure
+
+    def _sample_earlier(self, summary: ExposureSummary, left_out: Iterable[int]) -> list[Features]:
         others = self._list_night(summary).list_positions(without=(summary.exposure, *left_out))
-        n_earlier = bisect_left(others, self.find_clock_epoch(summary) * IDS_PER_EPOCH + summary.exposure)
-        sample = sample_night(len(others) if with_hindsight else n_earlier, n_earlier)
-        return self._read_ids(summary, [others[index] % IDS_PER_EPOCH for index in sample])
+        sample = sample_earlier(bisect_left(others, self._find_position(summary)))
+        return self._read_in_order(summary, [others[index] % IDS_PER_EPOCH for index in sample])
+
+    def _sample_whole(self, summary: ExposureSummary) -> WholeNightSample:
+        if (key := (BaselineSeries.of(summary), summary.day_obs)) not in self._samples:
+            ignored = frozenset(self._list_ignored(summary.camera, summary.day_obs))
+            positions = self._list_night(summary).positions
+            self._samples[key] = WholeNightSample(positions, ignored, partial(self._read_in_order, summary))
+        return self._samples[key]
 
     def get(self, summary: ExposureSummary) -> Features | None:
         """Return the features of the summary's own exposure; None if there are none."""
@@ -292,8 +295,8 @@ class FeatureStore(SqlStore):
 
     def get_measured(self, summaries: Iterable[ExposureSummary]) -> Iterator[tuple[ExposureSummary, Features]]:
         """Yield the summaries that have features and were not imported, with the features. It needs few queries."""
-        measured = sorted((summary for summary in summaries if summary.imported_from is None), key=SeriesKey.of)
-        for series, group in groupby(measured, SeriesKey.of):
+        measured = sorted((summary for summary in summaries if summary.imported_from is None), key=BaselineSeries.of)
+        for series, group in groupby(measured, BaselineSeries.of):
             while page := list(islice(group, N_IDS_PER_QUERY)):
                 self._read_ids(page[0], [summary.exposure for summary in page])
                 known = self._records[series]
@@ -308,7 +311,7 @@ class FeatureStore(SqlStore):
                 same_field = [other for other in clearest if other != summary.exposure][:MAX_SAME_FIELD_EXPOSURES]
             else:
                 own = {"system": photometry.system, "exposure": summary.exposure, "epoch": features.clock_epoch}
-                parameters = SeriesKey.of(summary)._asdict() | own
+                parameters = BaselineSeries.of(summary)._asdict() | own
                 same_field = self._list_first_kept(_CLEAREST_SO_FAR, parameters, MAX_SAME_FIELD_EXPOSURES)
         configuration, epoch = features.setup.configuration, features.clock_epoch
         return ExposureHistory(
@@ -329,14 +332,32 @@ class FeatureStore(SqlStore):
         return self._read_ids(summary, self._list_clearest(summary, system))
 
     def _list_clearest(self, summary: ExposureSummary, system: int) -> list[int]:
-        series = SeriesKey.of(summary)
-        if (series, system) not in self._clearest:
-            parameters = series._asdict() | {"system": system, "exposure": 0}
-            self._clearest[series, system] = self._list_first_kept(_CLEAREST, parameters, MAX_SAME_FIELD_EXPOSURES + 1)
-        return self._clearest[series, system]
+        if (key := (BaselineSeries.of(summary), summary.day_obs, system)) not in self._clearest:
+            self._clearest[key] = self._choose_clearest(summary, system)
+        return self._clearest[key]
+
+    def _choose_clearest(self, summary: ExposureSummary, system: int) -> list[int]:
+        """Return the clearest exposures of a field. A long night's newest ones count only if they say something new."""
+        parameters, limit = (
+            BaselineSeries.of(summary)._asdict() | {"system": system, "exposure": 0},
+            MAX_SAME_FIELD_EXPOSURES + 1,
+        )
+        clearest, newest = self._list_first_kept(_CLEAREST, parameters, limit), self._sample_whole(summary).newest
+        if newest.isdisjoint(clearest):
+            return clearest
+
+        older = self._list_first_kept(_CLEAREST, parameters, limit, without=newest)
+        best_mag, best_older_mag = (
+            min(
+                (one.photometry.dimming_mag.value for one in self._read_ids(summary, ids) if one.photometry),
+                default=0.0,
+            )
+            for ids in (clearest, older)
+        )
+        return older if len(older) == limit and best_older_mag - best_mag < CLEAR_WIDTH_MAG / 2 else clearest
 
     def deepest_of_field(self, summary: ExposureSummary, setup: ExposureSetup) -> list[Features]:
-        """Return the earlier exposures with the most stars in the same field and filter, of any night."""
+        """Return the deepest earlier exposures of the same field and filter, of any night."""
         epoch = self.find_clock_epoch(summary)
         deepest = DeepestExposures(self.engine).find(summary, setup, epoch=epoch, ignored=self._list_unfit(summary))
         return self._read_ids(summary, deepest)
@@ -346,7 +367,7 @@ class FeatureStore(SqlStore):
         listing, ignored = self._list_night(summary), self._list_ignored(summary.camera, summary.day_obs)
         kept = listing.list_positions(without=ignored)
         if (last := listing.find_last(kept, configuration_key(configuration))) is not None:
-            ids = [kept[index] % IDS_PER_EPOCH for index in (*sample_night(last, last), last)]
+            ids = [kept[index] % IDS_PER_EPOCH for index in (*sample_earlier(last), last)]
             if records := self._read_ids(summary, ids):
                 night = summarise_night(records, configuration)
                 return night.model_copy(update={"day_obs": summary.day_obs, "ignored": ignored})
@@ -356,28 +377,33 @@ class FeatureStore(SqlStore):
         return self.observer_input(camera).ignored_by_night.get(day_obs, ())
 
     def _list_night(self, summary: ExposureSummary) -> NightListing:
-        if (key := (SeriesKey.of(summary), summary.day_obs)) not in self._listings:
+        if (key := (BaselineSeries.of(summary), summary.day_obs)) not in self._listings:
             self._listings[key] = FeatureListing(self.engine).read(*key)
         return self._listings[key]
 
-    def _list_first_kept(self, query: sa.Select[Any], parameters: dict[str, Any], limit: int) -> list[int]:
+    def _list_first_kept(
+        self, query: sa.Select[Any], parameters: dict[str, Any], limit: int, *, without: Collection[int] = ()
+    ) -> list[int]:
         """Return the first ids of a query with the parameter ``limit``, without those that observers have taken out."""
         ignored, n_rows = self.observer_input(parameters["camera"]).ignored, limit
         while True:
             rows = self._fetch(query, parameters | {"limit": n_rows})
-            kept = [row[0] for row in rows if row[0] not in ignored]
+            kept = [row[0] for row in rows if row[0] not in ignored and row[0] not in without]
             if len(kept) >= limit or len(rows) < n_rows:
                 return kept[:limit]
             n_rows *= 4
 
     def _read_ids(self, summary: ExposureSummary, ids: Collection[int]) -> list[Features]:
-        series = SeriesKey.of(summary)
+        return sorted(self._read_in_order(summary, ids), key=attrgetter("position"))
+
+    def _read_in_order(self, summary: ExposureSummary, ids: Collection[int]) -> list[Features]:
+        series = BaselineSeries.of(summary)
         known = self._records.setdefault(series, {})
         if unknown := [exposure for exposure in ids if exposure not in known]:
             known |= self._parse(summary.camera, self._fetch_documents(series, unknown))
-        return sorted((known[exposure] for exposure in ids if exposure in known), key=lambda record: record.position)
+        return [known[exposure] for exposure in ids if exposure in known]
 
-    def _fetch_documents(self, series: SeriesKey, ids: list[int]) -> Sequence[Any]:
+    def _fetch_documents(self, series: BaselineSeries, ids: list[int]) -> Sequence[Any]:
         try:
             return self._fetch(_BY_IDS, series._asdict() | {"ids": ids})
         except DamagedPageError:
@@ -429,13 +455,13 @@ class FeatureStore(SqlStore):
     def _read_baselines(
         self, queries: tuple[Any, ...], summary: ExposureSummary, configuration: tuple[str, str], epoch: int
     ) -> list[NightBaselines]:
-        parameters = SeriesKey.of(summary)._asdict() | {
+        if (key := (queries, BaselineSeries.of(summary), summary.day_obs, configuration, epoch)) in self._baselines:
+            return self._baselines[key]
+        parameters = BaselineSeries.of(summary)._asdict() | {
             "day_obs": summary.day_obs,
             "configuration": configuration_key(configuration),
             "epoch": epoch,
         }
-        if (key := (queries, *parameters.values())) in self._baselines:
-            return self._baselines[key]
         nights, dark_skies = [], self._dark_skies.get(summary.camera, ())
         for day_obs, document in (row for query in queries for row in self._fetch(query, parameters)):
             try:

@@ -1,6 +1,7 @@
 """Read the focuser's positions from the stored features, and advise the next one."""
 
 import math
+from collections.abc import Sequence
 from dataclasses import dataclass
 from datetime import datetime
 
@@ -11,19 +12,28 @@ from payloads.focus.advice import FocusAction, advise
 from payloads.focus.learning import FocusModel, Source, Term, learn_focus_model
 from payloads.focus.night import NightFocus
 from payloads.focus.points import FocuserUnit
+from payloads.focus.surface_models import FocusSurface
 from payloads.verdict.features.units import convert_features
 from payloads.verdict.focus_points import read_focus_points
+from rapid.base.runtime.lru_cache import LruCache
 from rapid.base.runtime.numbers import clamp
 from rapid.definitions.camera.models import Camera
 from rapid.documents import NoExtraFieldsModel
 from rapid.errors import RefusedError
 from rapid.stores.results.feature_schema import exposure_features
 from rapid.stores.results.features import FeatureStore
+from rapid.stores.results.focus_surface import list_sweep_summaries, read_focus_surface
+from rapid.stores.results.models import ExposureSummary
 from rapid.stores.results.sql import SqlStore
 from rapid.stores.results.store import ResultsStore
 
 N_LEARNED_NIGHTS = 6
 """Number of nights from which the temperature slope and the filter offsets are learned."""
+
+MAX_TRIED_SWEEPS = 5
+"""Number of the newest sweeps in which a surface of best focus is sought. Those on a single star give none."""
+
+N_KEPT_SURFACES = 100
 
 
 class LearnedTerm(NoExtraFieldsModel):
@@ -46,6 +56,7 @@ class FocusAdvice(NoExtraFieldsModel):
     current_position: int | float | None = Field(description="The position during the newest exposure.")
     unit: str = Field(description="`steps`, `µm` or `mm`.")
     message: str = Field(description="The advice and its basis, for people.")
+    is_acknowledged: bool = Field(default=False, description="Whether somebody has acknowledged this move.")
     physical_filter: str | None = Field(description="The filter for which the advice holds.")
     temperature_c: float | None = Field(description="The temperature for which it holds.")
     exposure_id: int | None = Field(description="The newest exposure that it takes into account.")
@@ -54,6 +65,9 @@ class FocusAdvice(NoExtraFieldsModel):
     temperature_slope: LearnedTerm | None = Field(description="Change of best focus per °C; null until it is learned.")
     reference_filter: str | None = Field(description="The filter to which the offsets refer.")
     filter_offsets: dict[str, LearnedTerm] = Field(description="Best focus of each other filter, relative to that one.")
+    surface: FocusSurface | None = Field(
+        default=None, description="The tilt and curvature of the focal plane, from the newest sweep that gives them."
+    )
 
 
 @dataclass(frozen=True)
@@ -71,6 +85,7 @@ class FocusStore(SqlStore):
         super().__init__(results.engine)
         self._results, self._camera, self._run = results, camera, run
         self._earlier_nights: dict[tuple[int, int, frozenset[int]], NightFocus] = {}
+        self._surfaces: LruCache[tuple[tuple[int, str, int], ...], FocusSurface | None] = LruCache(N_KEPT_SURFACES)
         self.unit = FocuserUnit(camera.headers.focus.unit_name) if camera.headers.focus else FocuserUnit()
 
     def read_night(self, day_obs: int, *, last_exposure: int | None = None) -> NightFocus:
@@ -138,6 +153,22 @@ class FocusStore(SqlStore):
             reference_filter=state.model.reference_filter if offsets else None,
             filter_offsets=offsets,
         )
+
+    def read_newest_surface(self, state: FocusState) -> FocusSurface | None:
+        """Return the surface of best focus from the newest sweep that gives one, of the nights that `read_state` has read."""
+        nights = [
+            night for night in (*self._earlier_nights.values(), state.night) if night.optics == state.night.optics
+        ]
+        sweeps = [sweep for night in nights for sweep in night.sweeps if sweep.best][-MAX_TRIED_SWEEPS:]
+        members = (
+            list_sweep_summaries(self._results, self._camera, sweep, run=self._run) for sweep in reversed(sweeps)
+        )
+        return next(filter(None, map(self.read_surface, members)), None)
+
+    def read_surface(self, summaries: Sequence[ExposureSummary]) -> FocusSurface | None:
+        """Return the surface of best focus from the exposures of a sweep. It is kept until they change."""
+        key = tuple((summary.exposure, summary.pipeline, summary.version) for summary in summaries)
+        return self._surfaces.fetch(key, lambda: read_focus_surface(self._results, self._camera, summaries))
 
     def _describe_term(self, term: Term) -> LearnedTerm:
         error = max(term.error, self.unit.resolution / 10)

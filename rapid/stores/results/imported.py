@@ -14,7 +14,7 @@ from payloads.verdict.features.models import Features
 from rapid.stores.results.changes_schema import increment_counter, night_change
 from rapid.stores.results.due_schema import DueWork, mark_night
 from rapid.stores.results.feature_schema import (
-    SeriesKey,
+    BaselineSeries,
     exposure_features,
     make_baselines_row,
     make_features_row,
@@ -39,7 +39,7 @@ class ImportedStore(SqlStore):
 
     def __init__(self, engine: sa.Engine, camera: str) -> None:
         super().__init__(engine)
-        self.series = SeriesKey(camera, RUN, IMPORTED_PIPELINE)
+        self.series = BaselineSeries(camera, RUN, IMPORTED_PIPELINE)
 
     def _match(self, table: sa.Table, pipeline: str = IMPORTED_PIPELINE) -> sa.ColumnElement[bool]:
         return sa.and_(table.c.camera == self.series.camera, table.c.run == RUN, table.c.pipeline == pipeline)
@@ -119,7 +119,9 @@ class ImportedStore(SqlStore):
             self._delete(connection, day_obs, None)
 
     @staticmethod
-    def _write_baselines(connection: sa.Connection, series: SeriesKey, baselines: Iterable[NightBaselines]) -> None:
+    def _write_baselines(
+        connection: sa.Connection, series: BaselineSeries, baselines: Iterable[NightBaselines]
+    ) -> None:
         if rows := [make_baselines_row(series, night) for night in baselines]:
             upsert(connection, night_baselines, rows, [column.name for column in night_baselines.primary_key])
 

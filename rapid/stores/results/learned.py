@@ -18,7 +18,7 @@ from payloads.verdict.requirements import load_requirements
 from payloads.verdict.signals import Signals
 from rapid.definitions.exposure.ids import N_SEQ_NUMS, make_exposure_id
 from rapid.errors import NotFoundError, RefusedError
-from rapid.stores.results.feature_schema import SeriesKey, exposure_features
+from rapid.stores.results.feature_schema import BaselineSeries, exposure_features
 from rapid.stores.results.features import FeatureStore, make_selector
 from rapid.stores.results.learned_models import Learned, LearnedConfiguration, LearnedField, LearnedNight
 from rapid.stores.results.models import ExposureSummary
@@ -184,7 +184,7 @@ class LearnedStore(SqlStore):
         return Signals(features.model_copy(update={"exposure_id": key.exposure}), history, load_requirements()), history
 
     def _make_key(self, pipeline: str, exposure: int, day_obs: int = 0) -> ExposureSummary:
-        return make_selector(SeriesKey(self._camera, self._run, pipeline), day_obs, exposure)
+        return make_selector(BaselineSeries(self._camera, self._run, pipeline), day_obs, exposure)
 
     def _list_ids(self, *conditions: sa.ColumnElement[bool]) -> list[int]:
         query = sa.select(_COLUMNS.exposure).where(*self._in_run, *conditions)

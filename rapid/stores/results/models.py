@@ -10,7 +10,7 @@ from datetime import datetime
 from enum import StrEnum
 from typing import Any
 
-from pydantic import ConfigDict, Field, model_validator
+from pydantic import ConfigDict, Field
 from pydantic.json_schema import SkipJsonSchema
 
 from payloads.verdict.verdict import Judgement, Verdict
@@ -19,13 +19,12 @@ from rapid.definitions.camera.purposes import Purpose
 from rapid.definitions.exposure.calib_conditions import CalibConditions
 from rapid.definitions.exposure.calib_trials import CalibTrials
 from rapid.definitions.exposure.models import is_on_sky, may_be_on_sky
-from rapid.definitions.exposure.purpose import Series, find_purpose, find_series
+from rapid.definitions.exposure.purpose import ExposureSeries, find_purpose, find_series
 from rapid.definitions.exposure.stored_metadata import StoredMetadata
 from rapid.definitions.pipeline.records import JobKindMixin
 from rapid.definitions.pipeline_kinds import PipelineKind
 from rapid.documents import Model, NoExtraFieldsModel
 from rapid.documents import Scalar as Scalar
-from rapid.stores.results.calib_notes import read_facts_from_notes
 
 __all__ = [
     "AfterburnerProvenance",
@@ -138,7 +137,7 @@ class DetectorResult(JobKindMixin, NoExtraFieldsModel):
         default_factory=dict,
         description="Table columns with values for a 4 x 4 grid on the detector, and for the brightest stars.",
     )
-    """Stored in a separate column, because earlier releases would refuse a document with this unknown field."""
+    """Stored in a separate column."""
 
     calib_trials: SkipJsonSchema[CalibTrials] = Field(
         default_factory=CalibTrials,
@@ -203,6 +202,9 @@ SETTLED = frozenset(DetectorState) - UNSETTLED
 NOT_REDONE = "could not be processed again"
 """How the reason of a finished detector begins if it keeps an earlier result."""
 
+DROPPED_REASON = "left the backlog unprocessed: too old"
+"""The reason of a superseded detector whose job has expired."""
+
 
 class DetectorStatus(Model):
     """State of one expected detector in a summary, with the reason if it is not finished or could not be redone."""
@@ -211,6 +213,11 @@ class DetectorStatus(Model):
 
     state: DetectorState
     reason: str | None = None
+
+    @property
+    def is_dropped(self) -> bool:
+        """Whether it was left for the backlog, and will not be processed any more."""
+        return self.state is DetectorState.SUPERSEDED and self.reason == DROPPED_REASON
 
 
 class GatherReason(StrEnum):
@@ -325,17 +332,12 @@ class ExposureSummary(JobKindMixin, NoExtraFieldsModel):
         return find_pipeline_kind(self.pipeline)
 
     @property
-    def is_of_master(self) -> bool:
-        """An alias of `is_build`."""
-        return self.is_build
-
-    @property
     def purpose(self) -> Purpose:
         """What the exposure is for."""
         return find_purpose(self.image_type, self.info)
 
     @property
-    def series(self) -> Series | None:
+    def series(self) -> ExposureSeries | None:
         """The series to which the exposure belongs."""
         return find_series(self.image_type, self.info)
 
@@ -348,16 +350,6 @@ class ExposureSummary(JobKindMixin, NoExtraFieldsModel):
     def metadata(self) -> StoredMetadata:
         """The exposure's metadata: typed access to ``info``."""
         return StoredMetadata(self.info)
-
-    @property
-    def facts(self) -> StoredMetadata:
-        """An alias of `metadata`."""
-        return self.metadata
-
-    @property
-    def is_in_hand(self) -> bool:
-        """An alias of `is_in_progress`."""
-        return self.is_in_progress
 
 
 MAX_REASON_LENGTH = 2000
@@ -385,11 +377,17 @@ class CalibState(StrEnum):
     """The stored state of a calib. `CalibRecord.is_sound` says whether exposures may get it."""
 
     CERTIFIED = "certified"
+    UNCONFIRMED = "unconfirmed"
+    """It has passed its verification, but disagrees with the certified calib. Each exposure of the sky chooses."""
+
     REJECTED = "rejected"
-    """It failed its verification, or is not confirmed; it is kept and shown, and a person can override the verdict."""
+    """It failed its verification, or a person has rejected it. It is kept and shown, and a person can certify it."""
 
     WITHDRAWN = "withdrawn"
     """It was certified, but found to be bad later."""
+
+
+LOST_FILE_REASON = "Its file is lost."
 
 
 class CalibRecord(Model):
@@ -438,11 +436,6 @@ class CalibRecord(Model):
     )
     has_lost_series: bool = Field(default=False, description="Whether it was withdrawn because its series has changed.")
 
-    @model_validator(mode="before")
-    @classmethod
-    def _read_earlier_form(cls, document: Any) -> Any:
-        return document | read_facts_from_notes(document) if isinstance(document, dict) else document
-
     @property
     def standing(self) -> Standing:
         """How it is used, if it has passed its verification."""
@@ -464,9 +457,14 @@ class CalibRecord(Model):
         return self.certified_by != POLICY
 
     @property
+    def has_lost_file(self) -> bool:
+        """Whether it was withdrawn because its file is gone."""
+        return self.state is CalibState.WITHDRAWN and self.state_reason == LOST_FILE_REASON
+
+    @property
     def is_sound(self) -> bool:
         """Whether exposures may get it: it is certified, or has passed its verification and is only unconfirmed."""
-        return self.state is CalibState.CERTIFIED or self.standing is Standing.UNCONFIRMED
+        return self.state in {CalibState.CERTIFIED, CalibState.UNCONFIRMED}
 
     @property
     def moment(self) -> datetime:
@@ -485,7 +483,7 @@ class CalibRecord(Model):
         if self.standing in {Standing.UNCONFIRMED, Standing.SPARE}:
             changes |= {"state": CalibState.CERTIFIED, "valid_to": None}
         if admission.standing is Standing.UNCONFIRMED:
-            changes["state"] = CalibState.REJECTED
+            changes["state"] = CalibState.UNCONFIRMED
         elif admission.standing is Standing.SPARE:
             changes["valid_to"] = self.valid_from
         return self.model_copy(update=changes)
@@ -504,9 +502,7 @@ class CalibRecord(Model):
         """Return the calib as it was after an event of its history."""
         if (event.state, event.reason) == (self.state, self.state_reason):
             return self
-        is_admission = self.admission is not None and event.author == POLICY
-        is_unconfirmed = is_admission and event.state is CalibState.REJECTED
-        standing = Standing.UNCONFIRMED if is_unconfirmed else Standing.DECIDED
+        standing = Standing.UNCONFIRMED if event.state is CalibState.UNCONFIRMED else Standing.DECIDED
         return self.with_decision(event.state, event.reason, standing=standing)
 
 

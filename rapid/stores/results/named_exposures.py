@@ -4,9 +4,10 @@ import os
 import re
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
-from datetime import UTC, date, datetime, timedelta
+from datetime import date, timedelta
 from pathlib import Path, PurePath
 
+from rapid.base.runtime.clock import utc_now
 from rapid.base.runtime.iterables import drop_repeats
 from rapid.definitions.exposure.detector_files import split_uri
 from rapid.definitions.exposure.identifier_parsing import parse_day
@@ -79,7 +80,7 @@ def find_named_exposures(
 
 def _choose_nights(nights: Sequence[int], text: str) -> list[int]:
     """Return the nights to search: that of a date in the name, and the recent ones. A night in the future comes last."""
-    newest = last_night(nights, now=datetime.now(UTC)) or 0
+    newest = last_night(nights, now=utc_now()) or 0
     recent = sorted(nights, key=lambda day_obs: (day_obs > newest, -day_obs))[:MAX_NIGHTS_SEARCHED]
     return drop_repeats([*_find_nights_of_dates(nights, text), *recent])
 

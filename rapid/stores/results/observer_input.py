@@ -21,7 +21,7 @@ from rapid.documents import FrozenModel
 from rapid.stores.exclusions.bad_exposures import ALL_DETECTORS, SoftDeleteStore
 from rapid.stores.exclusions.decide import check_reason
 from rapid.stores.exclusions.models import MAX_NAME_LENGTH, EndedAlreadyError
-from rapid.stores.nightlog.models import collect_flags, collect_overrides
+from rapid.stores.nightlog.models import collect_flags, collect_grades
 from rapid.stores.nightlog.store import NightLog
 from rapid.stores.results.due_schema import mark_exposures
 from rapid.stores.results.log_schema import night_log
@@ -41,8 +41,6 @@ class ObserverInput:
     """Exposures that an observer has overridden to Good. Like all overridden ones, they are also in `ignored`."""
     unfit: frozenset[int] = frozenset()
     """The `ignored` exposures to whose stars no others are tied. A grade alone changes no measurement."""
-    graded_nights: frozenset[int] = frozenset()
-    """The nights in whose log an observer has set a grade or a flag."""
 
     @cached_property
     def ignored_by_night(self) -> dict[int, tuple[int, ...]]:
@@ -85,18 +83,17 @@ def read_observer_input(engine: sa.Engine, camera: str) -> ObserverInput:
 
 def _collect_observer_input(engine: sa.Engine, camera: str) -> ObserverInput:
     entries = NightLog(engine).grading_entries(camera)
-    grades = collect_overrides(entries)
+    grades = collect_grades(entries)
     overridden = {
         entry.exposure_id
         for entry in entries
         if entry.exposure_id is not None and entry.is_override and entry.verdict is grades.get(entry.exposure_id)
     }
-    left_out = ForgettingStore(engine).excluded_or_forgotten(camera)
+    left_out, flags = ForgettingStore(engine).excluded_or_forgotten(camera), collect_flags(entries)
     return ObserverInput(
-        ignored=left_out.union(overridden, collect_flags(entries)),
-        unfit=left_out.union(collect_flags(entries)),
-        accepted=frozenset(exposure for exposure in overridden if grades[exposure] is Judgement.GOOD),
-        graded_nights=frozenset(entry.day_obs for entry in entries),
+        ignored=left_out.union(overridden, flags),
+        unfit=left_out.union(flags),
+        accepted=frozenset(exposure for exposure in overridden - flags.keys() if grades[exposure] is Judgement.GOOD),
     )
 
 

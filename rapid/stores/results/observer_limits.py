@@ -16,9 +16,18 @@ from rapid.stores.exclusions.bad_exposures import SoftDeleteStore
 from rapid.stores.exclusions.models import EndedAlreadyError
 from rapid.stores.results.due_schema import mark_nights_from
 from rapid.stores.results.schema import observer_limit
-from rapid.stores.results.sql import row_to_fields
+from rapid.stores.results.sql import add_row, row_to_fields, with_naive_times
 
 OBSERVERS_REASON = "An observer has set this limit on the Night page."
+OBSERVERS_QUANTITIES = (
+    LimitedQuantity.IMAGE_QUALITY,
+    LimitedQuantity.ELLIPTICITY,
+    LimitedQuantity.TRANSPARENCY,
+    LimitedQuantity.SKY,
+)
+"""The quantities that an observer can limit."""
+TRIAL_SOURCE = "a trial"
+"""The source of a limit that is only tried."""
 
 _COLUMNS = observer_limit.c
 
@@ -38,6 +47,7 @@ _IN_FORCE = (
     sa.select(*(_COLUMNS[name] for name in ObserverLimit.model_fields))
     .where(_COLUMNS.camera == sa.bindparam("camera"), _COLUMNS.day_obs <= sa.bindparam("day_obs"))
     .where(_COLUMNS.ended_at.is_(None))
+    .where(_COLUMNS.replaced_from.is_(None) | (_COLUMNS.replaced_from > sa.bindparam("day_obs")))
     .order_by(_COLUMNS.day_obs, _COLUMNS.id)
 )
 
@@ -63,9 +73,23 @@ class ObserverLimitStore(SoftDeleteStore):
     def accept(
         self, camera: str, day_obs: int, quantity: LimitedQuantity, limit: float, *, author: str, now: datetime
     ) -> None:
-        """Store a limit. It takes precedence over earlier ones on the same quantity, until it is removed."""
-        values = {"requirement": quantity.value, "value": limit, "day_obs": day_obs, "reason": ""}
-        self._add_entry(observer_limit, camera, author, now, **values)
+        """Store a limit. From its night on, it replaces all earlier ones on the same quantity, also if it is removed."""
+        same = {"camera": camera, "requirement": quantity.value}
+        row = same | {"value": limit, "day_obs": day_obs, "reason": "", "author": author[:200], "created_at": now}
+        still_applies = _COLUMNS.replaced_from.is_(None) | (_COLUMNS.replaced_from > day_obs)
+        with self._begin("cannot write observer_limit") as connection:
+            self._mark_nights(connection, row)
+            connection.execute(
+                observer_limit.update().filter_by(**same).where(still_applies).values(replaced_from=day_obs)
+            )
+            add_row(connection, observer_limit, with_naive_times(row))
+
+    def copy_limits(self, camera: str, limits: Mapping[int, Iterable[ObserverLimit]]) -> None:
+        """Give some nights the limits that another store has for them."""
+        with self._begin("cannot write observer_limit") as connection:
+            for limit, day_obs in {limit: day for day in sorted(limits) for limit in limits[day]}.items():
+                row = dict(limit) | {"camera": camera, "requirement": limit.requirement.value, "reason": ""}
+                add_row(connection, observer_limit, with_naive_times(row | {"replaced_from": day_obs + 1}))
 
     def remove(self, camera: str, limit_id: int, *, by: str, now: datetime) -> None:
         """End a limit for all nights; it stays in the table. Raises `NotFoundError` or `EndedAlreadyError`."""
@@ -74,9 +98,9 @@ class ObserverLimitStore(SoftDeleteStore):
             raise EndedAlreadyError(f"{row.ended_by} has already removed this limit")
 
     def list_in_force(self, camera: str, day_obs: int) -> list[ObserverLimit]:
-        """Return the limits for a night: the last one that was accepted for each quantity."""
+        """Return the limits for a night: at most one for each quantity."""
         rows = self._fetch(_IN_FORCE, {"camera": camera, "day_obs": day_obs})
-        return list({row.requirement: ObserverLimit(**row_to_fields(row)) for row in rows}.values())
+        return [ObserverLimit(**row_to_fields(row)) for row in rows]
 
     def read_requirements(
         self, camera: str, day_obs: int, site_file: Path | None, *, trial: Iterable[Requirement] = ()

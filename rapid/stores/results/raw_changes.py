@@ -10,7 +10,6 @@ from datetime import datetime
 import sqlalchemy as sa
 from pydantic import Field
 
-from rapid.base.text.stored_records import read_record
 from rapid.definitions.exposure.starts import match_start
 from rapid.definitions.pipeline.store import reads_guider_files
 from rapid.documents import FrozenModel
@@ -62,4 +61,4 @@ def find_raw_key(result: DetectorResult) -> str:
 def lock_changes(connection: sa.Connection, camera: str, exposure: int) -> RawChanges:
     """Return the changes of an exposure's raws, and let further ones wait until the transaction ends."""
     document = connection.execute(_LOCK_CHANGES, {"camera": camera, "exposure": exposure}).scalar()
-    return read_record(RawChanges, document or {})
+    return RawChanges.model_validate(document or {})

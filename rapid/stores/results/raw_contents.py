@@ -1,15 +1,14 @@
 """Record fingerprints of the raws whose jobs were enqueued, which say for the head and for every job what a raw is."""
 
 from collections.abc import Collection
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, field
 from datetime import datetime
 from typing import Any
 
 import sqlalchemy as sa
 
-from rapid.base.text.stored_records import read_record
 from rapid.stores.results.raw_changes import REVISION_KEY, RawChanges
-from rapid.stores.results.schema import detector_result, exposure_summary, raw_contents
+from rapid.stores.results.schema import exposure_summary, raw_contents
 from rapid.stores.results.sql import SqlStore, match_night, upsert
 from rapid.stores.results.withdrawal import Withdrawal
 
@@ -34,7 +33,7 @@ class StoredRawVersion:
     start
         The start of the exposure in its header [TAI].
     uri
-        Where it was last seen; empty if it has no fingerprint, or an earlier release has recorded it.
+        Where it was last seen; empty if it has no fingerprint.
     """
 
     size_bytes: int
@@ -65,52 +64,35 @@ class EnqueuedRaws:
     def pixel_digest(self) -> str | None:
         """The digest of the first raw's pixels, by which the exposure is found after a correction has changed its id."""
         fingerprint = self.contents[min(self.contents)].fingerprint if self.contents else ""
-        fingerprint, unpacked_digest = _split_fingerprint(fingerprint)
-        return (unpacked_digest or fingerprint.partition("|")[0]) if "|" in fingerprint else None
+        parts = fingerprint.split("|")  # The seventh part, if there is one, is the digest of the unpacked pixels.
+        return ("".join(parts[6:]) or parts[0]) if len(parts) > 1 else None
 
     def is_current(self, key: str) -> bool:
         """Return whether a raw is not known to be of an earlier take."""
         return key not in self.contents or self.changes.belongs_to_current_take(self.contents[key].start)
 
 
-def _split_fingerprint(text: str) -> tuple[str, str]:
-    """Return the six parts of a fingerprint that version 0.8.0 can read, and the seventh."""
-    parts = text.split("|")
-    return "|".join(parts[:6]), "".join(parts[6:])
-
-
 def _row_to_raws(row: Any) -> EnqueuedRaws:
-    contents, starts, uris = {}, row.document.get("starts", {}), row.document.get("uris", {})
-    for key, values in row.document["raws"].items():
-        version = StoredRawVersion(*values)
-        if unpacked_digest := row.document.get("unpacked", {}).get(key):
-            version = replace(version, fingerprint=f"{version.fingerprint}|{unpacked_digest}")
-        # Earlier releases have the start only as the third part of a fingerprint.
-        start = starts.get(key) or "".join(version.fingerprint.split("|")[2:3])
-        contents[key] = replace(version, start=datetime.fromisoformat(start) if start else None, uri=uris.get(key, ""))
-    return EnqueuedRaws(frozenset(row.document["pipelines"]), contents, read_record(RawChanges, row.changes or {}))
+    contents = {
+        key: StoredRawVersion(size_bytes, tag, fingerprint, uri_digest, start and datetime.fromisoformat(start), uri)
+        for key, (size_bytes, tag, fingerprint, uri_digest, start, uri) in row.document["raws"].items()
+    }
+    return EnqueuedRaws(frozenset(row.document["pipelines"]), contents, RawChanges.model_validate(row.changes or {}))
 
 
 def _make_document(raws: EnqueuedRaws) -> dict[str, Any]:
-    versions = raws.contents.items()
-    parts = {key: _split_fingerprint(raw.fingerprint) for key, raw in versions}
-    return {
-        "pipelines": sorted(raws.pipelines),
-        "raws": {key: [raw.size_bytes, raw.version_tag, parts[key][0], raw.uri_digest] for key, raw in versions},
-        "unpacked": {key: digest for key, (_, digest) in parts.items() if digest},
-        "starts": {key: raw.start.isoformat() for key, raw in versions if raw.start and not raw.fingerprint},
-        "uris": {key: raw.uri for key, raw in versions if raw.uri},
+    contents = {
+        key: [
+            raw.size_bytes,
+            raw.version_tag,
+            raw.fingerprint,
+            raw.uri_digest,
+            raw.start and raw.start.isoformat(),
+            raw.uri,
+        ]
+        for key, raw in raws.contents.items()
     }
-
-
-def index_pixels(connection: sa.Connection) -> None:
-    """Fill the column ``pixel_digest`` of the records that earlier releases have written."""
-    has_fingerprint = sa.cast(_COLUMNS.document, sa.Text).contains("|")
-    rows = connection.execute(sa.select(raw_contents).where(has_fingerprint))
-    for camera, exposure, digest in [(row.camera, row.exposure, _row_to_raws(row).pixel_digest) for row in rows]:
-        connection.execute(
-            raw_contents.update().filter_by(camera=camera, exposure=exposure).values(pixel_digest=digest)
-        )
+    return {"pipelines": sorted(raws.pipelines), "raws": contents}
 
 
 class EnqueuedRawStore(SqlStore):
@@ -121,20 +103,6 @@ class EnqueuedRawStore(SqlStore):
         rows = self._fetch(_OF_EXPOSURE, {"camera": camera, "exposure": exposure})
         return _row_to_raws(rows[0]) if rows else EnqueuedRaws()
 
-    def get_with_uris(self, camera: str, exposure: int) -> EnqueuedRaws:
-        """Return the same as `get`. Where an earlier release has recorded no URI, that of the raw's result stands in."""
-        raws = self.get(camera, exposure)
-        if lacking := {key for key, raw in raws.contents.items() if raw.fingerprint and not raw.uri}:
-            columns = detector_result.c
-            uris = sa.select(columns.detector, columns.document["provenance", "raw"].as_string())
-            rows = self._fetch(
-                uris.filter_by(camera=camera, exposure=exposure).where(columns.pipeline.in_(raws.pipelines))
-            )
-            for detector, uri in rows:
-                if (key := str(detector)) in lacking:
-                    raws.contents[key] = replace(raws.contents[key], uri=uri)
-        return raws
-
     def find_by_pixels(self, camera: str, digests: Collection[str]) -> list[int]:
         """Return the exposures with any of some values of `EnqueuedRaws.pixel_digest`."""
         rows = self._fetch(sa.select(_COLUMNS.camera, _COLUMNS.exposure).where(_COLUMNS.pixel_digest.in_(digests)))
@@ -144,7 +112,7 @@ class EnqueuedRawStore(SqlStore):
         """Return the changes of those exposures of a night that have any."""
         statement = sa.select(_COLUMNS.exposure, _COLUMNS.changes).filter_by(camera=camera)
         rows = self._fetch(statement.where(match_night(_COLUMNS.exposure, day_obs)))
-        return {row.exposure: read_record(RawChanges, row.changes) for row in rows if row.changes}
+        return {row.exposure: RawChanges.model_validate(row.changes) for row in rows if row.changes}
 
     def of_night(self, camera: str, day_obs: int) -> dict[int, EnqueuedRaws]:
         """Return the enqueued raws of an observing day, by exposure id."""

@@ -5,19 +5,18 @@ have found at an earlier time, before later changes. A *retired* calib is one wh
 """
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
-from datetime import UTC, datetime, timedelta
+from datetime import datetime, timedelta
 from typing import Any, NamedTuple
 
 import sqlalchemy as sa
 
-from rapid.base.text.stored_records import read_record
+from rapid.base.runtime.clock import utc_now
 from rapid.definitions.calib_admission import COMPARED_KINDS, Standing
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.camera.store import load_camera
 from rapid.errors import ConfigurationError, NotFoundError
 from rapid.stores.calibs.decide import find_in_use
 from rapid.stores.results import schema
-from rapid.stores.results.calib_notes import IMPORT_NOTE
 from rapid.stores.results.calib_uses import record_calib_origin
 from rapid.stores.results.models import POLICY, CalibEvent, CalibRecord, CalibState
 from rapid.stores.results.sql import (
@@ -58,10 +57,7 @@ class CalibCandidates(NamedTuple):
         return (self.since is None or self.since <= moment) and (self.until is None or moment < self.until)
 
 
-IS_IMPORTED = sa.or_(
-    schema.calib.c.document["butler_dataset"].as_string().is_not(None),
-    schema.calib.c.document["note"].as_string().startswith(IMPORT_NOTE),
-)
+IS_IMPORTED = schema.calib.c.document["butler_dataset"].as_string().is_not(None)
 """`CalibRecord.is_from_observatory` as a condition of a query."""
 
 STANDING = sa.func.coalesce(
@@ -163,9 +159,9 @@ class CalibRegistry(SqlStore):
                 sa.select(table.c.version, cast_to_text(table.c.document)).where(is_same_validity)
             ).fetchall()
             for row in rows:
-                existing = read_record(CalibRecord, row.document)
+                existing = CalibRecord.model_validate_json(row.document)
                 is_same = existing.sha256 == draft.sha256 and existing.input_revisions in (None, draft.input_revisions)
-                if is_same and existing.retired_at is None and not existing.has_lost_series:
+                if is_same and existing.retired_at is None and not (existing.has_lost_series or existing.has_lost_file):
                     return existing
             record = make(max((row.version for row in rows), default=0) + 1)
             connection.execute(
@@ -261,11 +257,11 @@ class CalibRegistry(SqlStore):
             newest = connection.execute(
                 sa.select(sa.func.max(schema.calib_event.c.at)).where(schema.calib_event.c.calib_id == calib_id)
             ).scalar()
-            moment = to_naive_utc(at or datetime.now(UTC))
+            moment = to_naive_utc(at or utc_now())
             if newest is not None and moment is not None:
                 moment = max(moment, newest)
             self._add_event(
-                connection, new_record, at=moment or datetime.now(UTC), author=author, reason=new_record.state_reason
+                connection, new_record, at=moment or utc_now(), author=author, reason=new_record.state_reason
             )
         return new_record
 
@@ -275,7 +271,7 @@ class CalibRegistry(SqlStore):
             record = self._read_locked(connection, camera, calib_id)
             if record.retired_at is not None:
                 return
-            reason, now = "Its file was deleted at the end of its retention period.", datetime.now(UTC)
+            reason, now = "Its file was deleted at the end of its retention period.", utc_now()
             record = record.with_decision(CalibState.WITHDRAWN, reason).model_copy(update={"retired_at": now})
             _replace_record(connection, record)
             self._add_event(connection, record, at=now, author=CLEANUP_AUTHOR, reason=reason)
@@ -362,7 +358,14 @@ class CalibRegistry(SqlStore):
             .where(*conditions)
             .order_by(*_order_by_preference(sa.literal(is_choice and _prefers_imported(camera))))
         )
-        return [read_record(CalibRecord, row.document) for row in self._fetch(statement.limit(limit))]
+        return [CalibRecord.model_validate_json(row.document) for row in self._fetch(statement.limit(limit))]
+
+    def list_calib_keys(self, camera: str) -> set[tuple[str, str, int]]:
+        """Return each combination of a kind, a key and a detector that has a certified calib."""
+        columns = schema.calib.c
+        statement = sa.select(columns.kind, columns.physical_filter, columns.detector).distinct()
+        rows = self._fetch(statement.where(columns.camera == camera, columns.state == CalibState.CERTIFIED.value))
+        return {(kind, key or "", detector) for kind, key, detector in rows}
 
     def calibs_in_force(
         self, camera: str, detector: int, at: datetime
@@ -396,7 +399,7 @@ class CalibRegistry(SqlStore):
         )
         (boundaries,) = self._fetch(_BOUNDARIES_QUERY, parameters)
         return CalibCandidates(
-            records=[read_record(CalibRecord, row.document) for row in rows],
+            records=[CalibRecord.model_validate_json(row.document) for row in rows],
             since=max(filter(None, boundaries[0::2]), default=None),
             until=min(filter(None, boundaries[1::2]), default=None),
         )
@@ -446,7 +449,7 @@ def _select_calib(camera: str, calib_id: str) -> sa.Select[Any]:
 def _read_record(rows: Sequence[Any], camera: str, calib_id: str) -> CalibRecord:
     if not rows:
         raise NotFoundError("calib", calib_id, owner=camera)
-    return read_record(CalibRecord, rows[0].document)
+    return CalibRecord.model_validate_json(rows[0].document)
 
 
 def _replace_record(connection: sa.Connection, record: CalibRecord) -> None:

@@ -212,9 +212,10 @@ observer_limit = camera_table(
     Column("requirement", String(32), nullable=False),
     Column("value", Float, nullable=False),
     Column("day_obs", Integer, nullable=False),
+    Column("replaced_from", Integer, nullable=True),  # the first night of a later limit on the same quantity
     *_history_columns(),
 )
-"""Limits that observers have accepted on the display. Each applies from its night on."""
+"""Limits that observers have accepted on the display. Each applies from its night on, until another replaces it."""
 
 exclusion_rule = camera_table(
     "exclusion_rule",
@@ -250,3 +251,12 @@ raw_contents = Table(
     Index("ix_raw_contents_pixels", "pixel_digest"),
 )
 """Fingerprints of the raws whose jobs were enqueued: one row per exposure, 10 kB for LSSTCam."""
+
+raw_copy = camera_table(
+    "raw_copy",
+    Column("uri", String(2000), nullable=False),
+    Column("document", JSON, nullable=False),
+    Column("seen_at", DateTime, nullable=False),
+    UniqueConstraint("camera", "uri", name="uq_raw_copy"),
+)
+"""Edited copies of raws, each of which takes the place of its original once that is gone."""

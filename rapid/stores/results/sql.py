@@ -16,7 +16,6 @@ from sqlalchemy.exc import DataError, DBAPIError, IntegrityError, SQLAlchemyErro
 
 from rapid.base.runtime.mappings import select_keys
 from rapid.base.text.json_text import replace_non_finite
-from rapid.base.text.stored_records import dump_record, has_unknown_fields
 from rapid.definitions.exposure.ids import list_id_ranges
 from rapid.definitions.exposure.times import as_utc
 from rapid.errors import BadRecordError, NotFoundError, Store, StoreError
@@ -77,8 +76,6 @@ class JsonText(str):
     @classmethod
     def of(cls, value: Any, *, without: set[str] | None = None) -> "JsonText":
         """Serialise a model or plain values, except for the fields in ``without``. NaN and infinities become null."""
-        if has_unknown_fields(value):
-            value = dump_record(value)
         return cls(pydantic_core.to_json(value, exclude=without, inf_nan_mode="null", ensure_ascii=True).decode())
 
 
@@ -89,7 +86,7 @@ def serialise_json(value: Any) -> str:
 
 def record_to_document(record: BaseModel) -> Any:
     """Return a record as the JSON document that is stored."""
-    return replace_non_finite(dump_record(record))
+    return replace_non_finite(record.model_dump(mode="json"))
 
 
 def match_record(table: sa.Table, record: object, names: Iterable[str]) -> sa.ColumnElement[bool]:

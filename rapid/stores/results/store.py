@@ -5,7 +5,7 @@ This module only converts between documents and rows. Methods block briefly; an 
 make them wait for each other. NaN and infinities are stored as None, because JSON has neither.
 """
 
-from collections.abc import Callable, Collection, Iterable, Mapping
+from collections.abc import Callable, Collection, Mapping
 from functools import cached_property
 from pathlib import Path
 from typing import Any
@@ -13,13 +13,12 @@ from typing import Any
 import sqlalchemy as sa
 
 from payloads.verdict.verdict import Verdict
-from rapid.base.runtime.iterables import group_by
 from rapid.base.runtime.store_probe import ping_folder
 from rapid.definitions.exposure.ids import first_id_of_series
 from rapid.errors import LeaseLostError
 from rapid.redaction import remember_url
 from rapid.stores.results import schema
-from rapid.stores.results.changes_schema import count_change
+from rapid.stores.results.changes_schema import SUMMARY_KEY_COLUMNS, count_change, summary_change
 from rapid.stores.results.damaged_rows import IDENTITY_COLUMNS, read_summary
 from rapid.stores.results.detector_results import DetectorResultStore, identify_batch
 from rapid.stores.results.due import DueStore
@@ -222,6 +221,26 @@ class ResultsStore(DetectorResultStore, FailureStore, CalibRegistry):
         statement = _OF_ANY_VERSION.where(*conditions).order_by(*order).limit(limit)
         return [read_summary(row) for row in self._fetch(statement)]
 
+    def list_summary_states(self, camera: str, *, day_obs: int, run: str) -> dict[int, tuple[object, ...]]:
+        """Return the row of each of a night's `summaries`, in their order, with values that change with the summary."""
+        changes = summary_change.c
+        counted = schema.exposure_summary.outerjoin(
+            summary_change, sa.and_(*(changes[name] == _SUMMARY[name] for name in SUMMARY_KEY_COLUMNS))
+        )
+        statement = (
+            sa.select(_SUMMARY.id, _SUMMARY.exposure, _SUMMARY.pipeline, _SUMMARY.gathered_at, changes.n)
+            .select_from(counted)
+            .where(_SUMMARY.newest, _SUMMARY.camera == camera, _SUMMARY.day_obs == day_obs, _SUMMARY.run == run)
+            .where(*self._visible_summaries)
+            .order_by(without_index(_SUMMARY.exposure).desc(), _SUMMARY.pipeline)
+        )
+        return {row.id: tuple(row) for row in self._fetch(statement)}
+
+    def read_summary_rows(self, row_ids: Collection[int]) -> dict[int, ExposureSummary]:
+        """Return the summaries in some rows of `list_summary_states`."""
+        statement = _OF_ANY_VERSION.add_columns(_SUMMARY.id).where(_SUMMARY.id.in_(row_ids))
+        return {row.id: read_summary(row) for row in self._fetch(statement)}
+
     def last_gathered(self, camera: str, *, limit: int) -> list[ExposureSummary]:
         """Return the summaries of the run ``prompt`` that a gather has stored last, regardless of their exposure ids."""
         columns = schema.exposure_summary.c
@@ -328,7 +347,9 @@ class ResultsStore(DetectorResultStore, FailureStore, CalibRegistry):
 
 
 def open_results(url: str, *, with_imported: bool = False) -> ResultsStore:
-    """Open the results store and bring its tables to the newest migration.
+    """Open the results store, and migrate it if an earlier version has written it.
+
+    An SQLite file is first copied to ``NAME.REVISION.backup``. If it is read-only, a temporary copy is migrated instead.
 
     Parameters
     ----------
@@ -346,11 +367,6 @@ def open_results(url: str, *, with_imported: bool = False) -> ResultsStore:
     """
     remember_url(url)
     return ResultsStore(open_engine(url), with_imported=with_imported)
-
-
-def summaries_by_exposure(summaries: Iterable[ExposureSummary]) -> dict[int, list[ExposureSummary]]:
-    """Return summaries grouped by exposure, in the same order."""
-    return group_by(summaries, lambda summary: summary.exposure)
 
 
 def open_results_in(data_folder: Path) -> ResultsStore:

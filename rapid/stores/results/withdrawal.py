@@ -1,10 +1,10 @@
 """Delete what was made from an earlier take, or for a wrong image type or night, so that no reader can count it."""
 
 from collections.abc import Collection
-from datetime import UTC, datetime
 
 import sqlalchemy as sa
 
+from rapid.base.runtime.clock import utc_now
 from rapid.definitions.exposure.ids import exposure_id_to_day_obs
 from rapid.definitions.pipeline.store import reads_guider_files
 from rapid.stores.results import schema
@@ -65,9 +65,7 @@ class Withdrawal:
         # Readers notice changes of the log by the number of its entries.
         text = f"Its header was corrected. Earlier notes were made on it as exposure {self._exposure}."
         note = {"camera": self._camera, "author": SYSTEM_AUTHOR, "text": text}
-        self._connection.execute(
-            night_log.insert().values(new | note | {"created_at": to_naive_utc(datetime.now(UTC))})
-        )
+        self._connection.execute(night_log.insert().values(new | note | {"created_at": to_naive_utc(utc_now())}))
         mark_exposures(self._connection, self._camera, [self._exposure, successor])
 
     def _delete_results(self, *conditions: sa.ColumnElement[bool]) -> None:

@@ -1,4 +1,4 @@
-"""Find the calib files that can be deleted: superseded calibs that nothing needs, and caches of earlier releases."""
+"""Find the calib files that can be deleted: superseded calibs that nothing needs, and uncompressed copies."""
 
 import re
 from collections import defaultdict
@@ -8,18 +8,17 @@ from typing import Any
 
 import sqlalchemy as sa
 
-from rapid.definitions.calib_admission import Standing
 from rapid.errors import NotFoundError, StoreError
 from rapid.stores.products.naming import StoredFile
 from rapid.stores.products.store import VerifiableStore
 from rapid.stores.results import schema
 from rapid.stores.results.models import CalibState
-from rapid.stores.results.registry import IS_IMPORTED, STANDING
+from rapid.stores.results.registry import IS_IMPORTED
 from rapid.stores.results.sql import SqlStore
 from rapid.stores.retention.models import FileCategory, KeepReason, Survey
 
 _CACHE_ENDING = re.compile(r"\.(image|variance)\.npy$")
-"""Endings of the uncompressed copies that earlier releases keep beside each calib, and make again if they need them."""
+"""Endings of the uncompressed copies that may lie beside a calib. Nothing reads them."""
 CALIB_NAME = re.compile(r"[0-9]{8}T[0-9]{6}-[0-9a-f]{12}\.fits")
 
 
@@ -131,7 +130,6 @@ class CalibUsage(SqlStore):
             calib.kind,
             calib.physical_filter,
             calib.state,
-            STANDING,
             calib.valid_from,
             calib.valid_to,
             calib.document["path"].as_string().label("path"),
@@ -163,7 +161,7 @@ def _select_out_of_use(series: Iterable[sa.Row[Any]], cutoff: datetime) -> list[
         if calib.retired_at is None and (calib.changed_at or calib.created_at) > cutoff:
             continue
         is_certified = calib.state == CalibState.CERTIFIED.value
-        is_sound = is_certified or calib.standing == Standing.UNCONFIRMED
+        is_sound = is_certified or calib.state == CalibState.UNCONFIRMED.value
         if is_replaced or not is_sound or (calib.valid_to is not None and calib.valid_to <= cutoff):
             out_of_use.append(calib)
         is_replaced |= is_certified and calib.valid_to is None and calib.valid_from <= cutoff

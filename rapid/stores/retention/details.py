@@ -13,6 +13,7 @@ from typing import Any
 
 import sqlalchemy as sa
 
+from payloads.verdict.features.depth import UNMATCHED_MMAG
 from payloads.verdict.features.models import CATALOGUE_SYSTEM
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.times import as_utc
@@ -95,10 +96,14 @@ class ResultDetails(SqlStore):
         statement = sa.select(_FEATURES.run, _FEATURES.pipeline, _FEATURES.system, _FEATURES.exposure)
         statement = statement.where(has_system, _FEATURES.system.in_(systems), _FEATURES.day_obs < first_kept_night)
 
+        # Within its own system, the flux of the first exposure counts like any other.
+        depth_in_system = _FEATURES.depth_mmag - sa.case(
+            (_FEATURES.system == _FEATURES.exposure, UNMATCHED_MMAG), else_=0
+        )
         unfit = read_observer_input(self.engine, self._camera).unfit
         deepest = {
             (row.run, row.pipeline, row.system): row.exposure
-            for row in self._fetch(statement.order_by(_FEATURES.n_stars, _FEATURES.exposure))
+            for row in self._fetch(statement.order_by(depth_in_system, _FEATURES.exposure))
             if row.exposure not in unfit
         }
         return {(run, pipeline, exposure) for (run, pipeline, _), exposure in deepest.items()}

@@ -9,7 +9,6 @@ from datetime import datetime
 
 from pydantic import BaseModel, Field, ValidationError
 
-from rapid.base.text.stored_records import read_record
 from rapid.errors import NotFoundError
 from rapid.stores.products.store import ProductsStore
 
@@ -48,6 +47,6 @@ class DeletionHistory:
         """Yield all records, oldest first, and an error message in place of each one that cannot be read."""
         for key in self._products.list(f"{self._folder}/"):
             try:
-                yield read_record(DeletionRecord, self._products.get(key))
+                yield DeletionRecord.model_validate_json(self._products.get(key))
             except (ValidationError, NotFoundError):
                 yield f"{key} is not a record of deletions"

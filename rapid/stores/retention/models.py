@@ -44,7 +44,7 @@ class FileCategory(StrEnum):
     """Our own temporary files, which interrupted writes have left behind."""
 
     CACHES = "caches"
-    """Uncompressed copies of calibs, which earlier releases made."""
+    """Uncompressed copies of calibs, which nothing reads."""
 
     BUTLER_OUTPUTS = "butler_outputs"
     """Our datasets of selected types in Butler repositories."""

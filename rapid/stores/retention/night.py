@@ -21,7 +21,6 @@ from typing import Any
 import sqlalchemy as sa
 from pydantic import ValidationError
 
-from rapid.base.text.stored_records import read_record
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.pipeline.models import AFTERBURNER_SUFFIX
 from rapid.errors import NotFoundError, StoreError
@@ -152,7 +151,7 @@ class ProductFolder:
         """Yield the stored summaries of this folder, except damaged ones, unless somebody else has written here since."""
         for document in () if self.has_other_writer else self._summaries.values():
             with suppress(ValidationError):
-                yield read_record(ExposureSummary, document)
+                yield ExposureSummary.model_validate(document)
 
     @property
     def unknown_summaries(self) -> list[StoredFile]:

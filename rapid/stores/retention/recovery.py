@@ -6,15 +6,15 @@ from collections import defaultdict
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
 from dataclasses import dataclass, field
-from datetime import UTC, datetime
+from datetime import datetime
 from pathlib import Path
 from typing import Any
 
 from pydantic import ValidationError
 
+from rapid.base.runtime.clock import utc_now
 from rapid.base.runtime.mappings import drop_keys
 from rapid.base.text.checksums import sha256_hex
-from rapid.base.text.stored_records import read_record
 from rapid.base.text.validation_errors import format_first_error
 from rapid.definitions.exposure.fits_header import scan
 from rapid.definitions.metrics import metric_catalogue
@@ -23,6 +23,7 @@ from rapid.errors import BadRecordError, NotFoundError, RawError
 from rapid.stores.calibs.store import make_calib_id
 from rapid.stores.products.directory import DirectoryStore
 from rapid.stores.products.naming import summary_key
+from rapid.stores.results.migrations.verdicts import convert_verdict_in
 from rapid.stores.results.models import (
     CalibRecord,
     CalibState,
@@ -84,7 +85,10 @@ class Recovery:
         for folder in night.list_folders():
             for file in folder.unknown_summaries:
                 with self._failing_alone(file.key):
-                    summary = read_record(ExposureSummary, night.products.get(file.key))
+                    # Files are never migrated, so this one may have the form of any release.
+                    summary = ExposureSummary.model_validate(
+                        convert_verdict_in(json.loads(night.products.get(file.key)))
+                    )
                     if summary_key(summary) != file.key:
                         raise ValueError(f"it contains {summary_key(summary)}")
                     # The summary comes last, so that the next recovery continues one that was killed.
@@ -121,7 +125,7 @@ class Recovery:
         if key := keys.get("provenance.json"):
             document = parse_document(night.products.get(key))
             products = document.pop("products", {}) | {"provenance": key}
-            provenance = read_record(Provenance, document)
+            provenance = Provenance.model_validate(document)
         elif key := keys.get("binned.fits"):
             products, provenance = {"binned": key}, _read_provenance(scan(night.products.get(key)).primary)
         else:
@@ -171,7 +175,7 @@ class Recovery:
                 path=path,
                 sha256=sha256,
                 inputs=[header[f"INP{number + 1:05d}"] for number in range(header.get("NINPUT", 0))],
-                created_at=datetime.now(UTC),
+                created_at=utc_now(),
                 certified_by=RECOVERY_AUTHOR,
                 provenance=_read_provenance(header) if "SOFTVER" in header else None,
                 state=CalibState.WITHDRAWN,

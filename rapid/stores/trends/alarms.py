@@ -11,10 +11,10 @@ from typing import Any
 import sqlalchemy as sa
 
 from payloads.trend.alarms import compare_alarms
+from payloads.trend.faults import relate_alarms
 from payloads.trend.models import Alarm, AlarmState
 from rapid.base.text.json_text import replace_non_finite
 from rapid.base.text.plain_text import collapse_whitespace
-from rapid.base.text.stored_records import dump_record, read_record
 from rapid.errors import FieldError, NotFoundError, RefusedError
 from rapid.stores.results.sql import SqlStore, add_row, cast_to_text, match_values, to_naive_utc
 from rapid.stores.results.trend_schema import trend_alarm, trend_series
@@ -129,7 +129,7 @@ class AlarmStore(SqlStore):
                 "acknowledged_at": now,
                 "acknowledge_reason": reason,
             }
-            if stored[0].state is AlarmState.OPEN:
+            if stored[0].state is not AlarmState.OVER:
                 changes["state"] = AlarmState.ACKNOWLEDGED
             changed = stored[0].model_copy(update=changes)
             self._replace(connection, changed)
@@ -180,6 +180,16 @@ class AlarmStore(SqlStore):
             connection.execute(trend_series.update().where(is_unchanged_series).values(unwatched_day=None))
         return raised
 
+    def relate(self, camera: str) -> set[int]:
+        """Leave one alarm open for each fault of a camera. Return the ids of those that have become related to another."""
+        with self._begin("cannot write alarms") as connection:
+            self._lock(connection, TREND_LOCK)
+            current = self._read(connection, sa.and_(_ALARM.camera == camera, _ALARM.state != AlarmState.OVER.value))
+            changed = list(relate_alarms(current))
+            for alarm in changed:
+                self._replace(connection, alarm)
+        return {alarm.id for alarm in changed if alarm.state is AlarmState.RELATED}
+
     def list_unsearched(self, camera: str | None = None) -> dict[int, int]:
         """Return the series with values that have not been searched yet, and the first day of those values."""
         conditions = [_SERIES.unwatched_day.is_not(None), *match_values((_SERIES.camera, camera))]
@@ -207,9 +217,9 @@ def _alarm_to_row(alarm: Alarm) -> dict[str, Any]:
         "state": alarm.state.value,
         "onset_day": alarm.onset_day,
         "raised_at": to_naive_utc(alarm.raised_at),
-        "document": replace_non_finite(dump_record(alarm, exclude={"id"})),
+        "document": replace_non_finite(alarm.model_dump(mode="json", exclude={"id"})),
     }
 
 
 def _row_to_alarm(row: sa.Row[Any]) -> Alarm:
-    return read_record(Alarm, {**json.loads(row.document), "id": row.id})
+    return Alarm.model_validate({**json.loads(row.document), "id": row.id})

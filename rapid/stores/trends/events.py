@@ -6,7 +6,6 @@ from datetime import date, datetime, timedelta
 import sqlalchemy as sa
 
 from payloads.trend.models import FIRST_DAY, LAST_DAY, CalibBoundary, ExclusionEvent, SeriesHistory, TrendEvents
-from rapid.base.text.stored_records import read_record
 from rapid.definitions.calib_kinds import CALIB_KINDS, calib_kind
 from rapid.definitions.exposure.ids import day_obs_to_date
 from rapid.definitions.exposure.times import day_obs_at
@@ -38,9 +37,8 @@ class EventStore(SqlStore):
         days = [day for history in histories for day in history.days]
         first = max(first_day or FIRST_DAY, min(days, default=FIRST_DAY))
         last = min(last_day or LAST_DAY, max(days, default=LAST_DAY))
-        if not histories:
+        if not histories or (detector := histories[0].detector) is None:
             return TrendEvents(calibs=[], exclusions=[], alarms=[])
-        detector = histories[0].detector
         series = {
             (history.key.image_type, history.key.condition, history.key.pipeline, history.key.run)
             for history in histories
@@ -75,7 +73,7 @@ class EventStore(SqlStore):
         )
         events = []
         for row in rows:
-            record = read_record(CalibRecord, row.document)
+            record = CalibRecord.model_validate_json(row.document)
             if (
                 calib_kind(record.kind).is_per_filter
                 and record.physical_filter

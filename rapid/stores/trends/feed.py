@@ -6,13 +6,10 @@ processing is idempotent, and a result that was made again replaces or removes i
 one continues with the remaining entries.
 """
 
-from collections.abc import Sequence
-from datetime import datetime
-
 import sqlalchemy as sa
 
 from rapid.stores.results.schema import detector_result
-from rapid.stores.results.sql import SqlStore, to_naive_utc
+from rapid.stores.results.sql import SqlStore
 from rapid.stores.results.trend_schema import TRENDED_IMAGE_TYPES, trend_pending, trend_series, trend_values
 from rapid.stores.trends.update import TrendWriter
 
@@ -91,22 +88,6 @@ class TrendUpdater(SqlStore):
             )
             connection.execute(trend_pending.insert().from_select(columns, results_query))
         return self.update()
-
-    def put_arrays(
-        self, arrays: Sequence[tuple[int, bytes]], exposure: int, *, day_obs: int, taken_at: datetime | None = None
-    ) -> None:
-        """Write the packed arrays of one exposure, each with the id of its series, in place of any stored ones."""
-        rows = [
-            {
-                "series": series,
-                "exposure": exposure,
-                "day_obs": day_obs,
-                "taken_at": to_naive_utc(taken_at),
-                "packed": packed,
-            }
-            for series, packed in arrays
-        ]
-        self._upsert(trend_values, rows, ("series", "exposure"))
 
     def _process_entries(self, limit: int) -> int:
         with self._begin("cannot update trends") as connection:

@@ -60,7 +60,7 @@ class TrendSearch:
         Returns
         -------
         raised
-            Alarms that are new.
+            Alarms that are new, one for each fault.
 
         Raises
         ------
@@ -68,6 +68,7 @@ class TrendSearch:
             Raised if the database is unavailable; the next run searches the remaining series.
         """
         self.trends.update()
+        now = now or utc_now()
         raised: list[Alarm] = []
         camera_cache: dict[str, tuple[dict[int, SeriesKey], Channels]] = {}
         for series, day in self.alarms.list_unsearched(camera).items():
@@ -75,7 +76,9 @@ class TrendSearch:
                 break
             key = self._find_series_key(series, camera_cache)
             if key is not None:
-                raised += self._search_series(series, key, camera_cache[key.camera][1], day, now or utc_now())
+                raised += self._search_series(series, key, camera_cache[key.camera][1], day, now)
+        related = {alarm_id for name in camera_cache for alarm_id in self.alarms.relate(name)}
+        raised = [alarm for alarm in raised if alarm.id not in related]
         for alarm in raised:
             log.warning(
                 "trend alarm", alarm=alarm.id, target=alarm.target, kind=alarm.kind.value, description=alarm.text

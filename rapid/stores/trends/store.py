@@ -103,6 +103,13 @@ class TrendStore(TrendUpdater):
             if series in by_series
         ]
 
+    def count_days(self, camera: str, *, first_day: int, last_day: int) -> int:
+        """Return the largest number of days in a range on which any series of a camera has values."""
+        query = sa.select(sa.func.count(_VALUES.day_obs.distinct())).group_by(_VALUES.series)
+        of_camera = _VALUES.series.in_(sa.select(_SERIES.id).where(_SERIES.camera == camera))
+        rows = self._fetch(query.where(of_camera, _VALUES.day_obs.between(first_day, last_day)))
+        return max((int(row[0]) for row in rows), default=0)
+
     def history(
         self,
         camera: str,
@@ -187,12 +194,6 @@ class TrendStore(TrendUpdater):
             days=np.array([row.day_obs for row in rows], np.int64),
             values=unpack([row.packed for row in rows], n_channels),
         )
-
-    def numbers(
-        self, series: int, key: SeriesKey, *, first_day: int = FIRST_DAY, last_day: int = LAST_DAY, n_channels: int
-    ) -> SeriesArrays:
-        """Call `series_values`, by its former name."""
-        return self.series_values(series, key, first_day=first_day, last_day=last_day, n_channels=n_channels)
 
     def drift_map(
         self,

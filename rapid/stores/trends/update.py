@@ -10,7 +10,6 @@ from numpy.typing import NDArray
 
 from payloads.trend.channels import Channels
 from payloads.trend.comparable import SeriesIdentity, TrendedValues, by_series, extract_trended_values
-from rapid.base.text.stored_records import read_record
 from rapid.definitions.exposure.ids import exposure_id_to_day_obs
 from rapid.stores.results.models import DetectorResult
 from rapid.stores.results.schema import detector_result, exposure_summary
@@ -23,7 +22,7 @@ _SERIES = trend_series.c
 _VALUES = trend_values.c
 
 
-class BatchKey(NamedTuple):
+class BatchColumns(NamedTuple):
     """The columns that the results of one exposure have in common."""
 
     camera: str
@@ -42,9 +41,9 @@ class TrendWriter:
 
     def run(self, entries: Sequence[sa.Row[Any]]) -> None:
         """Write the metrics of the queued results into the arrays."""
-        batches: dict[BatchKey, set[int]] = {}
+        batches: dict[BatchColumns, set[int]] = {}
         for entry in entries:
-            batches.setdefault(BatchKey(entry.camera, entry.exposure, entry.run, entry.pipeline), set()).add(
+            batches.setdefault(BatchColumns(entry.camera, entry.exposure, entry.run, entry.pipeline), set()).add(
                 entry.detector
             )
         n_saved_channels: dict[str, int] = {}
@@ -56,7 +55,7 @@ class TrendWriter:
         for camera, channels in self._channels.items():
             save_channels(self._connection, camera, channels, n_saved=n_saved_channels[camera])
 
-    def _update_batch(self, batch: BatchKey, detectors: set[int]) -> None:
+    def _update_batch(self, batch: BatchColumns, detectors: set[int]) -> None:
         results = self._read_results(batch, detectors)
         channels = self._channels[batch.camera]
         # All positions of these detectors are cleared first, which removes values that a result no longer has.
@@ -113,23 +112,23 @@ class TrendWriter:
             statement.on_conflict_do_update(index_elements=["series", "exposure"], set_=updates), rows
         )
 
-    def _read_results(self, batch: BatchKey, detectors: set[int]) -> list[DetectorResult]:
+    def _read_results(self, batch: BatchColumns, detectors: set[int]) -> list[DetectorResult]:
         columns = detector_result.c
         query = sa.select(cast_to_text(columns.document)).filter_by(**batch._asdict())
         rows = self._connection.execute(query.where(columns.detector.in_(detectors)).order_by(columns.detector))
-        return [read_record(DetectorResult, row.document) for row in rows]
+        return [DetectorResult.model_validate_json(row.document) for row in rows]
 
-    def _extract_numbers(self, batch: BatchKey, results: Sequence[DetectorResult]) -> list[TrendedValues]:
+    def _extract_numbers(self, batch: BatchColumns, results: Sequence[DetectorResult]) -> list[TrendedValues]:
         info = self._summary_info(batch) if any(result.begin is None for result in results) else {}
         return [extract_trended_values(result, info, is_build=bool(result.provenance.inputs)) for result in results]
 
-    def _summary_info(self, batch: BatchKey) -> dict[str, Any]:
+    def _summary_info(self, batch: BatchColumns) -> dict[str, Any]:
         query = sa.select(cast_to_text(exposure_summary.c.document)).filter_by(**batch._asdict())
         row = self._connection.execute(query.where(exposure_summary.c.newest)).first()
         info = json.loads(row.document).get("info") if row else None
         return info if isinstance(info, dict) else {}
 
-    def _read_stored_arrays(self, batch: BatchKey) -> dict[int, bytes]:
+    def _read_stored_arrays(self, batch: BatchColumns) -> dict[int, bytes]:
         camera, exposure, run, pipeline = batch
         rows = self._connection.execute(
             sa.select(_VALUES.series, _VALUES.packed)

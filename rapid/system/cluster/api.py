@@ -232,6 +232,16 @@ class Cluster:
         with contextlib.suppress(NotFoundError):  # it has already ended
             self._call(self._core.delete_namespaced_pod, pod.name, body=body)
 
+    def delete_pods(self, selector: str) -> None:
+        """Stop those of our pods that match a label selector, whatever their disruption budgets say."""
+        self._call(self._core.delete_collection_namespaced_pod, label_selector=f"{ALL_PODS_SELECTOR},{selector}")
+
+    def delete_replica_sets(self, selector: str) -> None:
+        """Delete the former versions of our Deployments that match a label selector, so that they make no more pods."""
+        self._call(
+            self._apps.delete_collection_namespaced_replica_set, label_selector=f"{ALL_PODS_SELECTOR},{selector}"
+        )
+
     # Requests
 
     def _call(self, send: Callable[..., T], *names: str, is_eviction: bool = False, **options: Any) -> T:

@@ -39,7 +39,7 @@ class DetectorSample:
 
 
 @dataclass(frozen=True)
-class Comparison:
+class CanaryComparison:
     """Whether to continue the update, the reasons if not (``findings``), and the numbers of exposures compared."""
 
     is_good: bool
@@ -54,7 +54,7 @@ def compare_versions(
     canary_detectors: Collection[int],
     *,
     min_exposures: int = 3,
-) -> Comparison:
+) -> CanaryComparison:
     """Return whether the updated detectors work as well as they did before, relative to the other detectors.
 
     Parameters
@@ -85,7 +85,7 @@ def compare_versions(
         finding = _describe_offset_change(name, before, after, canary_detectors)
         if finding:
             findings.append(finding)
-    return Comparison(not findings, tuple(findings), n_before, n_after)
+    return CanaryComparison(not findings, tuple(findings), n_before, n_after)
 
 
 def _failed_fraction(rows: Sequence[DetectorSample]) -> float:

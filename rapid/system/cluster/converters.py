@@ -5,6 +5,7 @@ from typing import Any
 from rapid.system.cluster.models import Pod, Workload, WorkloadKind
 
 COMPONENT_LABEL = "app.kubernetes.io/component"
+FORMATS_LABEL = "rapid/formats"
 UNREACHABLE_NODE_REASON = "DeletionByTaintManager"
 """Reason of the condition ``DisruptionTarget`` of a pod whose node is unreachable."""
 
@@ -20,13 +21,14 @@ def read_workload(api_object: Any, kind: WorkloadKind) -> Workload:
         kind=kind,
         component=(api_object.metadata.labels or {}).get(COMPONENT_LABEL, ""),
         image=container.image if container else "",
-        wanted=1 if api_object.spec.replicas is None else api_object.spec.replicas,  # desired pods
+        n_desired=1 if api_object.spec.replicas is None else api_object.spec.replicas,
         ready=(status.ready_replicas if status else 0) or 0,
         updated=(status.updated_replicas if status else 0) or 0,
         partition=(rolling_update.partition or 0) if rolling_update is not None else 0,
         generation=api_object.metadata.generation or 0,
         observed_generation=(status.observed_generation if status else 0) or 0,
         revision=getattr(status, "update_revision", "") or "",
+        formats=(api_object.spec.template.metadata.labels or {}).get(FORMATS_LABEL, ""),
         pools=settings.get("RAPID_POOLS", ""),
         pinned=settings.get("RAPID_PINNED", ""),
     )
@@ -48,12 +50,13 @@ def read_pod(api_object: Any) -> Pod:
         node=(api_object.spec.node_name if api_object.spec else "") or "",
         phase=(status.phase if status else "") or "",
         is_ready=ready is not None and ready.status == "True",
-        is_leaving=api_object.metadata.deletion_timestamp is not None,  # terminating
-        ends_by=api_object.metadata.deletion_timestamp,  # the termination deadline
-        is_cut_off=disrupted is not None and disrupted.reason == UNREACHABLE_NODE_REASON,  # its node is unreachable
+        is_terminating=api_object.metadata.deletion_timestamp is not None,
+        termination_deadline=api_object.metadata.deletion_timestamp,
+        is_node_unreachable=disrupted is not None and disrupted.reason == UNREACHABLE_NODE_REASON,
         restarts=sum(state.restart_count or 0 for state in container_statuses),
         image=container.image if container else "",
         revision=labels.get("controller-revision-hash", ""),
+        formats=labels.get(FORMATS_LABEL, ""),
         started_at=status.start_time if status else None,
         reason=_find_failure_reason(container_statuses),
     )

@@ -8,7 +8,7 @@ import math
 from collections.abc import Callable
 from dataclasses import dataclass
 
-from pydantic import AliasChoices, Field, model_validator
+from pydantic import Field, model_validator
 
 from rapid.base.runtime.numbers import clamp
 from rapid.base.text.plurals import pluralize
@@ -24,30 +24,23 @@ class ScalingPolicy(FrozenModel):
 
     group: str = Field(description="Name of the StatefulSet.")
     pools: tuple[str, ...] = Field(min_length=1, description="Pools whose jobs the group processes.")
-    min_workers: int = Field(
-        default=1, ge=0, validation_alias=AliasChoices("min_workers", "least"), description="Minimum number of workers."
-    )
-    max_workers: int = Field(
-        default=50, ge=1, validation_alias=AliasChoices("max_workers", "most"), description="Maximum number of workers."
-    )
+    min_workers: int = Field(default=1, ge=0, description="Minimum number of workers.")
+    max_workers: int = Field(default=50, ge=1, description="Maximum number of workers.")
     drain_s: float = Field(default=120.0, gt=0, description="Time within which the backlog should be processed [s].")
     cadence_fraction: float = Field(
         default=0.8,
         gt=0,
         le=1,
-        validation_alias=AliasChoices("cadence_fraction", "fill"),
         description="Fraction of the cadence within which the current exposure should be processed.",
     )
     max_step: int = Field(
         default=8,
         ge=1,
-        validation_alias=AliasChoices("max_step", "largest_step"),
         description="Maximum number of workers to add at once.",
     )
     scale_down_after: int = Field(
         default=4,
         ge=1,
-        validation_alias=AliasChoices("scale_down_after", "calm"),
         description="Number of consecutive decisions for fewer workers before any is removed.",
     )
 

@@ -6,7 +6,7 @@ The field names are those of ``rapid cluster status --json``, in which a workloa
 from datetime import datetime
 from enum import StrEnum
 
-from pydantic import Field
+from pydantic import ConfigDict, Field
 
 from rapid.documents import FrozenModel
 
@@ -21,26 +21,24 @@ class WorkloadKind(StrEnum):
 class Workload(FrozenModel):
     """A Deployment or StatefulSet, with the numbers of its pods."""
 
+    model_config = ConfigDict(serialize_by_alias=True)
+
     name: str
     kind: WorkloadKind
     component: str = Field(description="Role: head, worker, gather, display...")
     image: str
-    wanted: int = Field(description="Desired number of pods.")
+    n_desired: int = Field(serialization_alias="wanted", description="Desired number of pods.")
     ready: int = Field(description="Number of pods that are ready.")
     updated: int = Field(description="Pods of the newest version.")
     partition: int = Field(default=0, description="For a StatefulSet: first ordinal with the newest version.")
     generation: int = 0
     observed_generation: int = 0
     revision: str = Field(default="", description="For a StatefulSet: its newest version.")
+    formats: str = Field(default="", description="The formats of the stores that its newest version uses.")
     pools: str = ""
     """The setting ``pools`` of its workers: the pools whose jobs they run."""
     pinned: str = ""
     """The setting ``pinned`` of its workers: the detectors that are assigned to each."""
-
-    @property
-    def n_desired(self) -> int:
-        """The desired number of pods."""
-        return self.wanted
 
     @property
     def is_settled(self) -> bool:
@@ -56,6 +54,8 @@ class Workload(FrozenModel):
 class Pod(FrozenModel):
     """One pod."""
 
+    model_config = ConfigDict(serialize_by_alias=True)
+
     name: str
     uid: str = ""
     group: str = Field(default="", description="Name of its Deployment or StatefulSet.")
@@ -63,12 +63,21 @@ class Pod(FrozenModel):
     node: str = ""
     phase: str = ""
     is_ready: bool = False
-    is_leaving: bool = Field(default=False, description="Whether the pod is terminating.")
-    ends_by: datetime | None = Field(default=None, description="Time by which it should have stopped.")
-    is_cut_off: bool = Field(default=False, description="Whether it is being evicted because its node is lost.")
+    is_terminating: bool = Field(
+        default=False, serialization_alias="is_leaving", description="Whether the pod is terminating."
+    )
+    termination_deadline: datetime | None = Field(
+        default=None, serialization_alias="ends_by", description="Time by which it should have stopped."
+    )
+    is_node_unreachable: bool = Field(
+        default=False,
+        serialization_alias="is_cut_off",
+        description="Whether it is being evicted because its node is lost.",
+    )
     restarts: int = Field(default=0, description="Restarts of its containers.")
     image: str = ""
     revision: str = ""
+    formats: str = Field(default="", description="The formats of the stores that its version uses.")
     started_at: datetime | None = None
     reason: str = Field(default="", description="Why its container waits or ended: CrashLoopBackOff, OOMKilled...")
 
@@ -77,21 +86,6 @@ class Pod(FrozenModel):
         """Its number in a StatefulSet; 0 for another pod."""
         suffix = self.name.rpartition("-")[2]
         return int(suffix) if suffix.isdigit() else 0
-
-    @property
-    def is_terminating(self) -> bool:
-        """Whether the pod has been marked for deletion."""
-        return self.is_leaving
-
-    @property
-    def termination_deadline(self) -> datetime | None:
-        """The time by which a terminating pod should have stopped."""
-        return self.ends_by
-
-    @property
-    def is_node_unreachable(self) -> bool:
-        """Whether the pod is being evicted because its node is unreachable."""
-        return self.is_cut_off
 
 
 class PodWithWorker(FrozenModel):

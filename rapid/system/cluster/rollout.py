@@ -12,7 +12,7 @@ from rapid.job_queue.client import JobQueue
 from rapid.job_queue.models import EventKind
 from rapid.stores.results.store import ResultsStore
 from rapid.system.cluster.api import Cluster, EvictionBlockedError
-from rapid.system.cluster.canary_comparison import Comparison, DetectorSample, compare_versions
+from rapid.system.cluster.canary_comparison import CanaryComparison, DetectorSample, compare_versions
 from rapid.system.cluster.models import Pod, Workload
 
 ProgressCallback = Callable[[str], None]
@@ -46,7 +46,7 @@ class RolloutResult:
     """The outcome of an update."""
 
     is_done: bool
-    comparison: Comparison | None = None
+    comparison: CanaryComparison | None = None
     reason: str = ""
 
 
@@ -173,7 +173,7 @@ def roll_out(
     group: Workload,
     image: str,
     canary: Canary,
-    observe: Callable[[frozenset[int]], Comparison | None],
+    observe: Callable[[frozenset[int]], CanaryComparison | None],
     *,
     timeout_s: float,
     report: ProgressCallback,
@@ -249,7 +249,7 @@ def observe_exposures(
     timeout_s: float,
     metrics: Sequence[str] = DEFAULT_METRICS,
     report: Callable[[str], None],
-) -> Comparison:
+) -> CanaryComparison:
     """Wait for the summaries of new exposures, then compare them with the exposures in ``before``.
 
     After the timeout, the exposures that have arrived are compared. The comparison reports if there are too few.

@@ -11,7 +11,7 @@ MAX_PLACES = 20
 """Number of rows whose places are kept for each table and reason. A season has millions of rows."""
 
 
-class Outcome(StrEnum):
+class RowOutcome(StrEnum):
     """What has become of a row. A merged row adds to a visit or a CCD that an earlier row has begun."""
 
     USED = "used"
@@ -34,7 +34,7 @@ class RowCount(NoExtraFieldsModel):
     """The rows of one table that have the same outcome for the same reason."""
 
     table: str
-    outcome: Outcome
+    outcome: RowOutcome
     reason: str
     n_rows: int = 0
     places: list[str] = Field(default_factory=list, description="Those of the first rows.")
@@ -54,12 +54,12 @@ class RowAccount:
     """
 
     def __init__(self) -> None:
-        self.counts: dict[tuple[str, Outcome, str], RowCount] = {}
+        self.counts: dict[tuple[str, RowOutcome, str], RowCount] = {}
         self.problems: list[str] = []
         self.warnings: list[str] = []
         self.unused_columns: dict[str, list[str]] = {}
 
-    def add(self, row: RowPlace, outcome: Outcome, reason: str = "") -> None:
+    def add(self, row: RowPlace, outcome: RowOutcome, reason: str = "") -> None:
         """Count a row."""
         if (count := self.counts.get(key := (row.table, outcome, reason))) is None:
             count = self.counts[key] = RowCount(table=row.table, outcome=outcome, reason=reason)

@@ -7,7 +7,7 @@ from pathlib import Path
 
 from payloads.raw.camera_lines import GUESS_MARKER
 from rapid.base.text.known_names import find_misspelled
-from rapid.base.text.site_files import normalize_column
+from rapid.base.text.site_tables import normalize_column
 from rapid.definitions.camera.models import CAMERA_NAME, Camera
 from rapid.definitions.camera.store import list_cameras
 from rapid.definitions.exposure.common_keys import has_rubin_headers

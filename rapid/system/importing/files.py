@@ -8,7 +8,8 @@ from typing import NamedTuple
 import yaml
 
 from rapid.base.runtime.iterables import drop_repeats
-from rapid.base.text.site_files import read_table, read_text
+from rapid.base.text.site_files import read_text
+from rapid.base.text.site_tables import read_table
 from rapid.errors import ConfigurationError
 
 MAX_TEXT_BYTES = 1 << 30

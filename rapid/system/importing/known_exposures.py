@@ -20,14 +20,14 @@ ZONES_H = (*range(-12, 15), -9.5, -3.5, -2.5, 3.5, 4.5, 5.5, 5.75, 6.5, 8.75, 9.
 """The offsets of civil times from UTC."""
 
 
-class Interval(NamedTuple):
+class ExposureSpan(NamedTuple):
     """The start and the length of an exposure [s]. The length is 0 if it is unknown."""
 
     begin_s: float
     length_s: float
 
     @classmethod
-    def of(cls, begin: datetime, exposure_s: float | None) -> "Interval":
+    def of(cls, begin: datetime, exposure_s: float | None) -> "ExposureSpan":
         """Return the interval of an exposure."""
         return cls(begin.replace(tzinfo=UTC).timestamp(), exposure_s or 0.0)
 
@@ -40,7 +40,11 @@ class KnownRows(NamedTuple):
 
 
 def find_known(
-    rows: Mapping[int, Interval], stored: Mapping[int, Interval], *, slack_s: float = 0.0, may_be_local: bool = False
+    rows: Mapping[int, ExposureSpan],
+    stored: Mapping[int, ExposureSpan],
+    *,
+    slack_s: float = 0.0,
+    may_be_local: bool = False,
 ) -> KnownRows:
     """Return the rows that are stored exposures. Their true starts may be later by ``slack_s``, if the times were cut.
 
@@ -49,10 +53,10 @@ def find_known(
 
     Examples
     --------
-    >>> stored = {7: Interval(0, 30), 8: Interval(40, 30)}
-    >>> find_known({1: Interval(43, 30), 2: Interval(83, 30)}, stored).ids
+    >>> stored = {7: ExposureSpan(0, 30), 8: ExposureSpan(40, 30)}
+    >>> find_known({1: ExposureSpan(43, 30), 2: ExposureSpan(83, 30)}, stored).ids
     {1: 8}
-    >>> find_known({1: Interval(7233, 30), 2: Interval(7273, 30)}, stored, may_be_local=True)
+    >>> find_known({1: ExposureSpan(7233, 30), 2: ExposureSpan(7273, 30)}, stored, may_be_local=True)
     KnownRows(ids={1: 7, 2: 8}, zone_h=2)
     """
     ids, overlapping = sorted(stored, key=stored.__getitem__), {}
@@ -77,7 +81,7 @@ def find_known(
 class _Series:
     """Compares the starts of rows with those of stored exposures, which are given in their order."""
 
-    def __init__(self, rows: Mapping[int, Interval], stored: Mapping[int, Interval], slack_s: float) -> None:
+    def __init__(self, rows: Mapping[int, ExposureSpan], stored: Mapping[int, ExposureSpan], slack_s: float) -> None:
         self._rows, self._ids, self._slack_s = rows, list(stored), slack_s
         self._starts_s = starts_s = [interval.begin_s for interval in stored.values()]
         self._step_s = min((second - first for first, second in pairwise(starts_s)), default=math.inf)

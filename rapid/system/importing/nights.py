@@ -4,7 +4,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 
 from payloads.verdict.features.extract import extract_features
-from payloads.verdict.features.inputs import DetectorRow
+from payloads.verdict.features.inputs import PlainDetector
 from payloads.verdict.features.models import Features
 from payloads.verdict.judge import is_judged_by_features
 from payloads.verdict.requirements import Requirements
@@ -78,7 +78,7 @@ class NightImporter:
     def _judge(self, summary: ExposureSummary, results: list[DetectorResult]) -> tuple[Verdict | None, Features | None]:
         if not is_judged_by_features(summary, self._camera):
             return self._series.judge_without_features(summary, self._camera), None
-        rows = [DetectorRow(result.detector, _add_star_counts(result)) for result in results]
+        rows = [PlainDetector(result.detector, _add_star_counts(result)) for result in results]
         features = extract_features(
             summary, self._camera, rows, self._requirements, auxiliary={"n_psf_stars_median": ASSUMED_N_STARS}
         )

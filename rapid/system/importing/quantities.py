@@ -15,7 +15,7 @@ from payloads.measured import as_finite_float
 from rapid.base.runtime.iterables import drop_repeats
 from rapid.base.runtime.mappings import drop_keys
 from rapid.base.text.known_names import suggest_names
-from rapid.base.text.site_files import normalize_column, split_unit
+from rapid.base.text.site_tables import normalize_column, split_unit
 from rapid.definitions.exposure.header_values import mjd_to_datetime, parse_iso_datetime
 from rapid.definitions.exposure.identifier_parsing import parse_day, parse_exposure_name
 from rapid.definitions.exposure.times import tai_offset_s

@@ -23,7 +23,7 @@ def _count_nothing() -> dict[str, int]:
     return {grade.value: 0 for grade in Judgement}
 
 
-class NightOutcome(NoExtraFieldsModel):
+class NightImport(NoExtraFieldsModel):
     """What was imported of one night."""
 
     camera: str
@@ -65,7 +65,7 @@ class ImportReport(NoExtraFieldsModel):
     """The outcome of an import."""
 
     is_stored: bool
-    nights: list[NightOutcome] = Field(default_factory=list)
+    nights: list[NightImport] = Field(default_factory=list)
     rows: list[RowCount] = Field(default_factory=list, description="What has become of each row of data.")
     unused_columns: dict[str, list[str]] = Field(default_factory=dict, description="Those of each file.")
     agreement: Agreement | None = None
@@ -83,10 +83,10 @@ class ReportBuilder:
         self._report = ImportReport(is_stored=is_stored, agreement=None if rejected is None else self._agreement)
         self._doubts: Counter[str] = Counter()
 
-    def add(self, camera: str, day_obs: int, night: ImportedNight, trials: Mapping[str, RuleTrial]) -> NightOutcome:
+    def add(self, camera: str, day_obs: int, night: ImportedNight, trials: Mapping[str, RuleTrial]) -> NightImport:
         """Add a night with the trial of each alert rule, and return its outcome."""
         verdicts = [summary.verdict for summary in night.summaries if summary.is_sky and summary.verdict]
-        outcome = NightOutcome(
+        outcome = NightImport(
             camera=camera,
             day_obs=day_obs,
             n_visits=len(night.summaries),

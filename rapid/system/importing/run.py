@@ -16,13 +16,13 @@ from rapid.definitions.exposure.times import date_to_day_obs
 from rapid.errors import ConfigurationError, StoreError
 from rapid.stores.results.imported import ImportedStore
 from rapid.stores.results.store import ResultsStore
-from rapid.system.importing.account import Outcome, RowAccount
+from rapid.system.importing.account import RowAccount, RowOutcome
 from rapid.system.importing.cameras import CameraChooser
 from rapid.system.importing.files import open_table
-from rapid.system.importing.known_exposures import Interval, find_known
+from rapid.system.importing.known_exposures import ExposureSpan, find_known
 from rapid.system.importing.nights import NightImporter
 from rapid.system.importing.quantities import ID_QUANTITIES, ColumnFinder
-from rapid.system.importing.report import ImportReport, NightOutcome, ReportBuilder
+from rapid.system.importing.report import ImportReport, NightImport, ReportBuilder
 from rapid.system.importing.service import ConsDBTables
 from rapid.system.importing.visits import Visit, VisitCollector, find_begin, is_whole_minute
 
@@ -69,7 +69,7 @@ class ImportPlan:
 
 
 def import_visits(
-    plan: ImportPlan, open_store: Callable[[], ResultsStore], *, on_night: Callable[[NightOutcome], None]
+    plan: ImportPlan, open_store: Callable[[], ResultsStore], *, on_night: Callable[[NightImport], None]
 ) -> ImportReport:
     """Carry out a plan. A file, a row or a night of the service that cannot be read is reported, and fails alone.
 
@@ -132,7 +132,7 @@ def _find_stored(
         if not has_rubin_headers(camera) or ID_QUANTITIES.isdisjoint(visit.shared_values)
         if (begin := find_begin(visit.shared_values))
     }
-    rows = {key: Interval.of(begin, visits[key].shared_values.get("exposure_s")) for key, begin in begins.items()}
+    rows = {key: ExposureSpan.of(begin, visits[key].shared_values.get("exposure_s")) for key, begin in begins.items()}
     slack_s = 60.0 * all(map(is_whole_minute, begins.values()))
     may_be_local = not any(visit.has_time_scale for visit in visits.values())
     # A local time can move rows into the night before or after.
@@ -141,7 +141,7 @@ def _find_stored(
         summaries, processed = results.summaries(camera.name, day_obs=night, limit=None), store.list_processed(night)
         replaced = ({summary.exposure for summary in summaries} & visits.keys()) - processed
         stored = {
-            summary.exposure: Interval.of(summary.metadata.begin, summary.metadata.exposure_time_s)
+            summary.exposure: ExposureSpan.of(summary.metadata.begin, summary.metadata.exposure_time_s)
             for summary in summaries
             if summary.metadata.begin and summary.exposure not in replaced
         }
@@ -162,11 +162,11 @@ def _count_rows(visits: Mapping[int, Visit], known: Mapping[int, str], judged: s
         for index, row in (entry for rows in visit.rows.values() for entry in enumerate(rows)):
             if exposure in known:
                 account.add(
-                    row, Outcome.REFUSED if known[exposure] == _LOCAL_TIME else Outcome.SKIPPED, known[exposure]
+                    row, RowOutcome.REFUSED if known[exposure] == _LOCAL_TIME else RowOutcome.SKIPPED, known[exposure]
                 )
             elif exposure not in judged:
-                account.add(row, Outcome.REFUSED, "its visit cannot be judged")
+                account.add(row, RowOutcome.REFUSED, "its visit cannot be judged")
             elif index:
-                account.add(row, Outcome.MERGED, "an earlier row is of the same visit")
+                account.add(row, RowOutcome.MERGED, "an earlier row is of the same visit")
             else:
-                account.add(row, Outcome.USED)
+                account.add(row, RowOutcome.USED)

@@ -9,7 +9,7 @@ from functools import cache, partial
 from itertools import count, groupby
 from pathlib import Path
 
-from rapid.base.text.site_files import TableRow
+from rapid.base.text.site_tables import TableRow
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.exposure.common_keys import has_rubin_headers
@@ -19,9 +19,9 @@ from rapid.definitions.exposure.times import tai_to_utc
 from rapid.errors import ConfigurationError, NotFoundError
 from rapid.publish.consdb_rows import ccd_id
 from rapid.stores.alerts.store import start_of_observing_day
-from rapid.system.importing.account import Outcome, RowAccount, RowPlace
+from rapid.system.importing.account import RowAccount, RowOutcome, RowPlace
 from rapid.system.importing.files import Table
-from rapid.system.importing.known_exposures import Interval, find_known
+from rapid.system.importing.known_exposures import ExposureSpan, find_known
 from rapid.system.importing.quantities import ID_QUANTITIES, IDENTIFYING, TIME_ZERO, ColumnFinder, Values
 
 MAX_BUFFERED_ROWS = 100_000
@@ -107,11 +107,11 @@ _check_id = cache(check_exposure_id)
 
 def _align_tables(rows: Iterable[_Row]) -> list[_Row]:
     """Give a row without an id that of the same exposure in an earlier table, whose times may differ a little."""
-    aligned, earlier = list[_Row](), dict[int, Interval]()
+    aligned, earlier = list[_Row](), dict[int, ExposureSpan]()
     for _, group in groupby(rows, key=lambda row: row[2]):
         table = list(group)
         times = {
-            n: Interval.of(begin, row[4].get("exposure_s"))
+            n: ExposureSpan.of(begin, row[4].get("exposure_s"))
             for n, row in enumerate(table)
             if (begin := find_begin(row[4]))
         }
@@ -201,19 +201,19 @@ class VisitCollector:
                     raise ValueError(f"is cut off, and lacks the columns {', '.join(sorted(lost))}")
                 self._add_row(reader.read(cells), row, get_default)
             except (ValueError, OverflowError) as error:
-                self._account.add(row, Outcome.REFUSED, "it cannot be read")
+                self._account.add(row, RowOutcome.REFUSED, "it cannot be read")
                 self._account.problems.append(f"{row}: {error}")
 
     def discard(self, camera: str, day_obs: int) -> None:
         """Forget the rows of a night."""
         for _, _, table, place, _ in self._take_rows((camera, day_obs)):
-            self._account.add(RowPlace(table, place), Outcome.REFUSED, "the rest of its night cannot be read")
+            self._account.add(RowPlace(table, place), RowOutcome.REFUSED, "the rest of its night cannot be read")
 
     def _add_row(self, values: Values, row: RowPlace, get_default: Callable[[], Camera]) -> None:
         camera = self._find_camera(values.pop("camera"), get_default) if "camera" in values else get_default()
         self._cameras.setdefault(camera.name, camera)
         if self._only_camera and camera.name != get_default().name:
-            self._account.add(row, Outcome.SKIPPED, f"it is of {camera.name}")
+            self._account.add(row, RowOutcome.SKIPPED, f"it is of {camera.name}")
             return
         if "visit" in values and not has_plausible_date(values["visit"]) and not has_rubin_headers(camera):
             del values["visit"]  # the log's own count
@@ -221,13 +221,13 @@ class VisitCollector:
         if detector is None and "ccdvisit_id" in values:
             detector = str(values["ccdvisit_id"] - ccd_id(camera.name, exposure, 0))
         if not self._nights[0] <= (day_obs := exposure_id_to_day_obs(exposure)) <= self._nights[1]:
-            self._account.add(row, Outcome.SKIPPED, "it is not of the chosen nights")
+            self._account.add(row, RowOutcome.SKIPPED, "it is not of the chosen nights")
             return
         if detector is not None and (camera.name, detector) not in self._detectors:
             self._detectors[camera.name, detector] = find_detector(detector.removesuffix(".0"), camera).id
         number = None if detector is None else self._detectors[camera.name, detector]
         if number is not None and number not in camera.science_ids:
-            self._account.add(row, Outcome.SKIPPED, "it is not of a science CCD")
+            self._account.add(row, RowOutcome.SKIPPED, "it is not of a science CCD")
             return
         self._buffers[camera.name, day_obs].append((exposure, number, *row, values))
         self._n_buffered += 1
@@ -292,7 +292,7 @@ class VisitCollector:
             if exposure_id_to_day_obs(own_id := series[len(others) - 1]) == exposure_id_to_day_obs(exposure):
                 yield own_id, detector, table, place, values
             else:
-                self._account.add(RowPlace(table, place), Outcome.REFUSED, "its night has no free number")
+                self._account.add(RowPlace(table, place), RowOutcome.REFUSED, "its night has no free number")
                 self._account.problems.append(f"{table}, {place}: its night has no free number")
         self._account.warnings += [
             f"{table}, {first_places[table]}: an earlier row has the same time, so they count as visits in the order of "

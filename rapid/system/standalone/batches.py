@@ -6,13 +6,16 @@ from collections.abc import Mapping
 
 from rapid.base.runtime.line_process import has_secrets
 from rapid.base.runtime.standby import can_fork, fork_standbys, release_standbys
+from rapid.definitions.exposure.expected_detectors import awaited_detectors
 from rapid.definitions.pipeline.store import default_pipeline_registry
 from rapid.documents import from_attributes
-from rapid.errors import RapidError
-from rapid.job_queue.models import BatchSpec, GatherJob, Job
+from rapid.errors import RapidError, Retry
+from rapid.head.batch_plans import plan_batches
+from rapid.job_queue.models import PROMPT, BatchKey, BatchSpec, GatherJob, Job
 from rapid.stores.results.models import DetectorState, DetectorStatus, GatherReason, Scalar
 from rapid.stores.results.store import ResultsStore
 from rapid.system.shared_modules import PAYLOAD_MODULES, load_shared_modules
+from rapid.system.standalone.exposures import FileExposure
 from rapid.worker.messages import ChildSettings
 from rapid.worker.process import PayloadChild
 
@@ -23,14 +26,43 @@ JobOutcomes = Mapping[int, dict[str, Scalar] | RapidError]
 class JobFailedError(RapidError):
     """A payload could not process a raw."""
 
-    def __init__(self, message: str, *, code: str) -> None:
+    def __init__(self, message: str, *, code: str, is_permanent: bool) -> None:
         super().__init__(message)
         self.code = code  # type: ignore[misc]  # the code of the error in the payload process
+        self.is_permanent = is_permanent
+
+
+def is_permanent(error: RapidError) -> bool:
+    """Return whether a job would fail in the same way again."""
+    return isinstance(error, JobFailedError) and error.is_permanent
+
+
+def plan_exposure(exposure: FileExposure) -> list[BatchSpec]:
+    """Return the batches of an exposure. The one with all detectors is last, because its verdict uses the others."""
+    camera, info = exposure.camera, exposure.info
+    expected = awaited_detectors(camera, read_out_names=exposure.read_out)
+    plans = plan_batches(exposure.raws.values(), camera=camera, registry=default_pipeline_registry(), expected=expected)
+    main_plan = next((plan for plan in plans if plan.expected >= expected), plans[0])
+    # Science and wavefront sensors can have the same pipeline, and then share a batch.
+    pipelines = sorted({plan.pipeline: None for plan in plans}, key=lambda pipeline: pipeline == main_plan.pipeline)
+    return [
+        BatchSpec(
+            key=BatchKey(run=PROMPT, exposure_id=info.exposure_id, pipeline=pipeline),
+            camera=camera.name,
+            image_type=info.image_type.value,
+            expected=frozenset(detector for plan in pipeline_plans for detector in plan.expected),
+            raws={detector: uri for plan in pipeline_plans for detector, uri in plan.raws.items()},
+            info=info.to_stored(),
+            time_limit_ms=pipeline_plans[0].time_limit_ms,
+        )
+        for pipeline in pipelines
+        if (pipeline_plans := [plan for plan in plans if plan.pipeline == pipeline])
+    ]
 
 
 def fork_payload_processes(n_processes: int) -> None:
     """Load once what all payload processes need, and fork them for a `JobPool`. Call this before a store is opened."""
-    if not can_fork() or has_secrets(os.environ):
+    if not n_processes or not can_fork() or has_secrets(os.environ):
         return
     load_shared_modules(PAYLOAD_MODULES)
     default_pipeline_registry()
@@ -38,11 +70,18 @@ def fork_payload_processes(n_processes: int) -> None:
 
 
 class JobPool:
-    """Payload processes that run jobs in the order of their submission. A job that crashes or hangs does not affect the others."""
+    """Payload processes that run jobs in the order of their submission. A job that crashes or hangs does not affect the others.
+
+    Attributes
+    ----------
+    crc32s
+        The checksums that the processes have reported, by the URI of the raw.
+    """
 
     def __init__(self, settings: ChildSettings, results: ResultsStore, *, n_processes: int) -> None:
         self._results = results
         self._children = [PayloadChild(settings) for _ in range(n_processes)]
+        self.crc32s: dict[str, int] = {}
         self._idle = list(self._children)
         self._slots = asyncio.Semaphore(n_processes)
 
@@ -69,7 +108,13 @@ class JobPool:
                 self._idle.append(child)
         if response.result is None:
             details = response.error or {}
-            return JobFailedError(str(details.get("message")), code=str(details.get("code")))
+            return JobFailedError(
+                str(details.get("message")),
+                code=str(details.get("code")),
+                is_permanent=details.get("retry") == Retry.NEVER,
+            )
+        if response.raw_crc32 is not None:
+            self.crc32s[batch.raws[detector]] = response.raw_crc32
         await asyncio.to_thread(self._results.put_result, response.result)
         return response.result.metrics
 

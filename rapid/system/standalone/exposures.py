@@ -1,23 +1,25 @@
 """Group files into exposures, by the same rules as the head applies to arriving raws."""
 
-from collections import Counter
-from collections.abc import Iterable, Mapping
+from collections import Counter, defaultdict
+from collections.abc import Hashable, Iterable, Mapping
 from dataclasses import dataclass, field, replace
 from datetime import datetime
 from functools import cached_property
+from itertools import chain
 from pathlib import Path
 
 from rapid.base.runtime.iterables import drop_repeats
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.detector_files import split_uri
 from rapid.definitions.exposure.ids import N_SEQ_NUMS, chronological_key
-from rapid.definitions.exposure.models import ExposureInfo
+from rapid.definitions.exposure.models import ExposureInfo, ImageType
 from rapid.errors import NOT_A_RAW_CODES, NotFoundError, RapidError, RawError, WrongCameraError
 from rapid.head.header_vote import HeaderVote
-from rapid.outside.arrival.arrival_filter import ArrivalFilter, make_expected_sensors, make_quarantine
+from rapid.outside.arrival.copies import KeptRaws
 from rapid.outside.arrival.decide import FileKind, classify_file
 from rapid.outside.arrival.exposure_numbers import SequenceNumberAssigner
 from rapid.outside.arrival.inspect_file import FileSnapshot, inspect_file, make_raw_version
+from rapid.outside.arrival.messages import make_arrivals, make_expected_sensors, make_quarantine
 from rapid.outside.arrival.models import RawArrived, RawHeader, RawQuarantined, RawVersion
 from rapid.outside.arrival.raw_relation import compare_raws
 from rapid.outside.arrival.stacks import find_repetition
@@ -95,7 +97,9 @@ def read_exposures(
     ``elsewhere`` has the raws of other cameras. They may be the sub-frames of a stack that has lost its camera's keys.
     """
     path_by_uri = {str(path.absolute()): path for path in paths}
-    files = {uri: inspect_file(uri, kind=FileKind.RAW, camera=camera) for uri in path_by_uri}
+    files = {uri: inspect_file(uri, kind=FileKind.RAW, camera=camera, unpacks=False) for uri in path_by_uri}
+    for uri in _list_possible_copies({uri: file.header for uri, file in files.items() if file and file.header}):
+        files[uri] = inspect_file(uri, kind=FileKind.RAW, camera=camera)
     headers = [*(file.header for file in files.values() if file and file.header), *elsewhere]
     for uri, file in files.items():
         if file and (problem := find_repetition(file.header, headers)):
@@ -108,7 +112,7 @@ def read_exposures(
     info_by_uri: dict[str, ExposureInfo] = {}
     versions: dict[Path, RawVersion] = {}
     quarantined_files: dict[str, RawQuarantined] = {}
-    exposure_numbers, arrival_filter = SequenceNumberAssigner(camera), ArrivalFilter()
+    exposure_numbers, kept_raws = SequenceNumberAssigner(camera), KeptRaws()
     # Sort by time, because exposures that start in the same second get their sequence numbers in order of arrival.
     for uri, file in sorted(
         ((uri, file) for uri, file in files.items() if file), key=lambda item: _get_arrival_order(item[1])
@@ -120,7 +124,7 @@ def read_exposures(
             continue
         info_by_uri[uri] = header.info
         version = versions[path_by_uri[uri]] = make_raw_version(header.uri, file.stat_signature, file.fingerprint_text)
-        for arrival in arrival_filter.admit_all(header, version):
+        for arrival in chain.from_iterable(map(kept_raws.admit, make_arrivals(header, version))):
             if isinstance(arrival, RawQuarantined):
                 quarantined_files[split_uri(arrival.uri)[0]] = arrival
             elif isinstance(arrival, RawArrived) and (raw := arrival.header) is not None:
@@ -141,6 +145,23 @@ def read_exposures(
             problems.append(_describe_duplicate(path, info_by_uri[uri], exposures[info_by_uri[uri].exposure_id]))
     _read_expected_sensors({path.parent for path in used_paths}, exposures, camera)
     return sorted(exposures.values(), key=lambda exposure: exposure.time_order), problems
+
+
+def _list_possible_copies(headers: Mapping[str, RawHeader]) -> set[str]:
+    """Return the compressed files whose pixels must be unpacked, because they may be those of another file."""
+    if not (packed := {uri for uri, header in headers.items() if header.has_stand_in_fingerprint}):
+        return set()
+
+    groups: defaultdict[Hashable, set[str]] = defaultdict(set)
+    formats: defaultdict[ImageType, set[str]] = defaultdict(set)
+    for uri, header in headers.items():
+        info, digest = header.info, header.fingerprint and header.fingerprint.pixel_digest
+        for key in (info.exposure_id, digest, info.begin and info.begin.replace(microsecond=0)):
+            groups[info.detector, key or uri].add(uri)
+        formats[info.image_type].add(Path(uri).suffix.lower() if uri in packed else "")
+
+    alike = {uri for group in groups.values() if len(group) > 1 for uri in group}
+    return {uri for uri in packed if uri in alike or len(formats[headers[uri].info.image_type]) > 1}
 
 
 def _number_undated_files(files: Mapping[str, FileSnapshot], camera: Camera) -> dict[str, FileSnapshot]:

@@ -7,18 +7,17 @@ of an exposure depend on those before it. The exposures of the sky are judged on
 
 import asyncio
 import contextlib
-from collections.abc import AsyncIterator, Callable, Iterable, Iterator, Sequence
-from dataclasses import dataclass
-from datetime import UTC, datetime, timedelta
+import uuid
+from collections.abc import AsyncIterator, Iterable, Sequence
+from datetime import timedelta
 from itertools import groupby, product
 from pathlib import Path
-from typing import NamedTuple
 
 from payloads.verdict.judge import is_judged_by_features
-from payloads.verdict.verdict import Verdict
+from payloads.verdict.requirements import load_requirements
+from rapid.base.runtime.clock import utc_now
 from rapid.base.runtime.process_start import end_startup
 from rapid.base.text.plurals import pluralize
-from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.models import ImageType
 from rapid.definitions.pipeline.store import default_pipeline_registry, name_built_calib
 from rapid.errors import RapidError
@@ -26,28 +25,29 @@ from rapid.gather.decide import summarise
 from rapid.gather.seeing_monitor import SeeingMonitor
 from rapid.gather.steps import list_pairing_steps, list_summary_steps
 from rapid.gather.summary_maker import SummaryMaker
-from rapid.gather.sweep import add_recognised_sweep
-from rapid.gather.verdict import add_verdict
 from rapid.gather.visit_pipeline import VisitPipelineStep
 from rapid.gather.wavefront import WavefrontStep
-from rapid.head.batch_plans import expected_detectors, plan_batches
 from rapid.head.calibs.build_inputs import find_blocking_reason
 from rapid.head.calibs.decide import choose_builds
 from rapid.head.calibs.planner import BuildPlanner
 from rapid.job_queue.models import PROMPT, BatchKey, BatchSpec
-from rapid.judging.verdicts import judge_with_hindsight
 from rapid.stores.calibs.chooser import CalibChooser
 from rapid.stores.calibs.explain import CalibUse, explain_calibs
 from rapid.stores.calibs.night_flats import describe_night_flats
 from rapid.stores.products.store import open_products
-from rapid.stores.results.features import FeatureStore
 from rapid.stores.results.models import CalibState, DetectorResult, ExposureSummary
 from rapid.stores.results.store import ResultsStore, open_results
 from rapid.system.first_compilation import assist_first_compilation
 from rapid.system.limit_files import check_requirements, check_thresholds
 from rapid.system.settings import RoleSettings
-from rapid.system.standalone.batches import JobOutcomes, JobPool, fork_payload_processes, make_gather_job
+from rapid.system.standalone.batches import JobOutcomes, JobPool, fork_payload_processes, make_gather_job, plan_exposure
+from rapid.system.standalone.cache_folder import CacheFolder
+from rapid.system.standalone.cache_key import make_key, make_setup_key
 from rapid.system.standalone.exposures import FileExposure, FileProblem
+from rapid.system.standalone.journal import RunJournal, RunKeys
+from rapid.system.standalone.observers import ObserversWord
+from rapid.system.standalone.reporting import CalibNotes, HindsightReporter, ResultCallbacks, UnjudgedExposure
+from rapid.system.worker_count import count_default_workers
 from rapid.worker.messages import ChildSettings
 
 CALIBRATION_ORDER = (ImageType.BIAS, ImageType.DARK, ImageType.FLAT, ImageType.SPOT)
@@ -57,66 +57,16 @@ MIN_JOBS_PER_PROCESS = 4
 """Minimum number of jobs for each additional payload process, because starting one takes as long as several jobs."""
 
 
-_SILENT_REASONS = frozenset({"filter", "state", "applied"})
-"""A flat of another filter is no surprise, and a rejected master has its own note."""
-
-
-@dataclass(frozen=True)
-class JudgedExposure:
-    """An exposure with its verdict.
-
-    Attributes
-    ----------
-    files
-        The files that were processed.
-    calibs
-        Kinds of calib that were applied.
-    calib_choices
-        For a sky exposure: the calibs that its first detector got, and why it did not get the others.
-    """
-
-    summary: ExposureSummary
-    verdict: Verdict
-    files: tuple[Path, ...]
-    calibs: tuple[str, ...]
-    calib_choices: tuple[CalibUse, ...] = ()
-
-
-class _MeasuredExposure(NamedTuple):
-    """The parts of a `JudgedExposure` whose summary may not have a verdict yet."""
-
-    summary: ExposureSummary
-    files: tuple[Path, ...]
-    calibs: tuple[str, ...]
-    choices: tuple[CalibUse, ...]
-
-
-@dataclass(frozen=True)
-class ResultCallbacks:
-    """Callbacks that receive the results as they become available.
-
-    Attributes
-    ----------
-    on_exposure_done
-        Called once for each exposure, whether it has a verdict or not.
-    on_note
-        Receives a message about a master calib that could not be built or applied.
-    """
-
-    on_verdict: Callable[[JudgedExposure], None]
-    on_problem: Callable[[FileProblem], None]
-    on_exposure_done: Callable[[], None]
-    on_note: Callable[[str], None]
-
-
 async def judge_exposures(
     exposures: Sequence[FileExposure],
     settings: RoleSettings,
     callbacks: ResultCallbacks,
     *,
     folder: Path,
-    n_workers: int,
+    n_workers: int | None,
     solves: bool = False,
+    observers: ObserversWord | None = None,
+    cache: CacheFolder | None = None,
 ) -> None:
     """Judge exposures of one camera, which are given in time order.
 
@@ -126,11 +76,20 @@ async def judge_exposures(
         Supplies requirements, thresholds and similar settings. The stores that it names are not used.
     folder
         An empty folder for results, products and calibs.
+    n_workers
+        Maximum number of processes; None for as many as the cores and the memory allow.
     solves
         Whether to wait for astrometry.net, once for each field.
+    observers
+        What observers have said about the exposures and their nights.
+    cache
+        Where the stores are kept for later runs. The results do not depend on it.
     """
     camera = exposures[0].camera
     settings = settings.model_copy(update={"camera": camera.name})
+    plan = _Plan(exposures, observers or ObserversWord())
+    cache = None if solves else cache  # The solver depends on files and on its timeout.
+    journal = plan.open_journal(settings, folder, cache)
     child_settings = ChildSettings(
         results_url=str(folder / "results.sqlite"),
         products_url=str(folder / "products"),
@@ -139,6 +98,7 @@ async def judge_exposures(
         templates=settings.templates.absolute() if settings.templates else None,
         camera=camera.name,
         is_temporary=True,
+        reports_crc32=cache is not None,
         logs_only_errors=True,
         sky_search="wait" if solves else "never",  # In the background, a verdict would depend on chance.
     )
@@ -150,7 +110,8 @@ async def judge_exposures(
     wavefront = WavefrontStep(budget_s=settings.wavefront_budget_s, n_pairs=settings.wavefront_pairs)
     steps = list_summary_steps(monitor=monitor, thresholds=child_settings.thresholds, visits=visits)
 
-    n_processes = min(n_workers, 1 + sum(len(exposure.raws) for exposure in exposures) // MIN_JOBS_PER_PROCESS)
+    n_workers = n_workers or count_default_workers(camera)
+    n_processes = min(n_workers, 1 + n_jobs // MIN_JOBS_PER_PROCESS) if (n_jobs := journal.count_jobs()) else 0
     fork_payload_processes(n_processes)
     end_startup()
     with open_results(child_settings.results_url) as results:
@@ -168,13 +129,80 @@ async def judge_exposures(
         hindsight = HindsightReporter(results, callbacks.on_verdict, requirements=check_requirements(settings))
         try:
             async with assist_first_compilation(callbacks.on_note):
-                await _CameraProcessor(camera, results, pool, summary_maker, hindsight, callbacks).run(
-                    exposures, builds_calibs=settings.build_calibs
-                )
+                processor = _CameraProcessor(plan, journal, results, pool, summary_maker, hindsight, callbacks)
+                await processor.run(builds_calibs=settings.build_calibs)
+            journal.save()
         finally:
             await pool.close()
             await visits.close()
             hindsight.finish()
+
+
+class _Plan:
+    """The order in which the exposures of a camera are processed, and their batches.
+
+    Attributes
+    ----------
+    rounds
+        Each night with its calibration exposures of one type. Masters are built after each round.
+    sky
+        The other exposures.
+    """
+
+    def __init__(self, exposures: Sequence[FileExposure], observers: ObserversWord) -> None:
+        self.camera, self.exposures = exposures[0].camera, exposures
+        self.batches = {exposure.info.exposure_id: plan_exposure(exposure) for exposure in exposures}
+        self.nights = [list(night) for _, night in groupby(exposures, key=lambda exposure: exposure.info.day_obs)]
+
+        steps = list(product(self.nights, CALIBRATION_ORDER))
+        if self.camera.apply_late_calibs:
+            # Flats may need the biases and darks of a later night.
+            steps.sort(key=lambda step: CALIBRATION_ORDER.index(step[1]))
+        self.rounds = [
+            (night, of_type)
+            for night, image_type in steps
+            if (of_type := [exposure for exposure in night if exposure.info.image_type is image_type])
+        ]
+        self.calibrations = [exposure for _, of_type in self.rounds for exposure in of_type]
+        self.sky = [exposure for exposure in exposures if exposure.info.image_type not in CALIBRATION_ORDER]
+        self.word_on_calibrations, self.word_on_sky = observers.split(
+            {one.info.exposure_id for one in self.calibrations}
+        )
+
+    def list_batches(self, exposures: Iterable[FileExposure]) -> list[BatchSpec]:
+        """Return the batches of some exposures."""
+        return [batch for exposure in exposures for batch in self.batches[exposure.info.exposure_id]]
+
+    def open_journal(self, settings: RoleSettings, folder: Path, cache: CacheFolder | None) -> RunJournal:
+        """Return the journal of the run, after filling its folder with what an earlier run has left."""
+        keys = self._make_keys(settings) if cache else RunKeys("", "", "")
+        journal = RunJournal(
+            cache, keys, folder, calibrations=self.list_batches(self.calibrations), sky=self.list_batches(self.sky)
+        )
+        journal.restore()
+        return journal
+
+    def _make_keys(self, settings: RoleSettings) -> RunKeys:
+        def name(exposure: FileExposure) -> object:
+            # An exposure of the sky only ends a sequence. Notes on the masters name the files as the user has.
+            info = exposure.info
+            is_calibration = info.image_type in CALIBRATION_ORDER
+            return (
+                (info.exposure_id, exposure.files, exposure.quarantined)
+                if is_calibration
+                else (info.day_obs, info.image_type)
+            )
+
+        calibrated = [exposure for night, _ in self.rounds for exposure in night]
+        sequences = [key for key, _ in groupby(map(name, calibrated))]
+        requirements = load_requirements(check_requirements(settings))
+        unreadable = {exposure.info.exposure_id: exposure.quarantined for exposure in self.sky if exposure.quarantined}
+        seeing = settings.seeing_monitor and uuid.uuid4()  # Its values may have changed.
+        return RunKeys(
+            entry=make_key(self.camera.name, sorted(self.exposures[0].paths)),
+            calibration=make_key(make_setup_key(self.camera, settings), sequences, self.word_on_calibrations.rows),
+            summary=make_key(requirements, self.word_on_sky.limits, self.word_on_sky.rows, unreadable, seeing),
+        )
 
 
 class _CameraProcessor:
@@ -182,14 +210,15 @@ class _CameraProcessor:
 
     def __init__(
         self,
-        camera: Camera,
+        plan: _Plan,
+        journal: RunJournal,
         results: ResultsStore,
         pool: JobPool,
         summary_maker: SummaryMaker,
-        hindsight: "HindsightReporter",
+        hindsight: HindsightReporter,
         callbacks: ResultCallbacks,
     ) -> None:
-        self._camera = camera
+        self._plan, self._camera, self._journal = plan, plan.camera, journal
         self._results = results
         self._pool = pool
         self._summary_maker = summary_maker
@@ -197,54 +226,40 @@ class _CameraProcessor:
         self._callbacks = callbacks
         self._pipeline_registry = default_pipeline_registry()
         self._chooser, self._calib_notes = CalibChooser(results), CalibNotes()
-        self._first_files: dict[int, Path] = {}
+        self._first_files = {exposure.info.exposure_id: exposure.files[0] for exposure in plan.exposures}
+        self._build_notes: list[str] = []
         self._processed_exposures: set[int] = set()
         self._started_builds: dict[tuple[str, int], bool] = {}
 
-    async def run(self, exposures: Sequence[FileExposure], *, builds_calibs: bool) -> None:
+    async def run(self, *, builds_calibs: bool) -> None:
         """Process the calibration exposures, and then the sky exposures."""
-        self._first_files = {exposure.info.exposure_id: exposure.files[0] for exposure in exposures}
-        nights = [list(night) for _, night in groupby(exposures, key=lambda exposure: exposure.info.day_obs)]
-        steps = list(product(nights, CALIBRATION_ORDER))
-        if self._camera.apply_late_calibs:
-            # Flats may need the biases and darks of a later night.
-            steps.sort(key=lambda step: CALIBRATION_ORDER.index(step[1]))
-        for night, image_type in steps:
-            if exposures_of_type := [exposure for exposure in night if exposure.info.image_type is image_type]:
-                await self._process(exposures_of_type)
+        plan, journal, recorded = self._plan, self._journal, self._journal.journal
+        if not journal.has_calibrations:
+            plan.word_on_calibrations.store(self._results, self._camera.name)
+        for index, (night, exposures) in enumerate(plan.rounds):
+            await self._process(exposures)
+            if not journal.has_calibrations:
+                self._build_notes = []
                 if builds_calibs:
                     await self._build_calibs(night)
-        await self._process([exposure for exposure in exposures if exposure.info.image_type not in CALIBRATION_ORDER])
-        if self._started_builds:
-            self._report_flats(night[0].info.day_obs for night in nights)
+                recorded.build_notes.append(self._build_notes)
+                recorded.has_builds = bool(self._started_builds)
+            for note in recorded.build_notes[index]:
+                self._callbacks.on_note(note)
+        journal.finish_calibrations()
+
+        if not journal.has_sky_summaries:
+            plan.word_on_sky.store(self._results, self._camera.name)
+        journal.copy_results(self._results)
+        await self._process(plan.sky)
+        if recorded.has_builds:
+            self._report_flats(night[0].info.day_obs for night in plan.nights)
 
     def _report_flats(self, days: Iterable[int]) -> None:
         for day_obs in days:
             summaries = self._results.summaries(self._camera.name, day_obs=day_obs, limit=None)
             for sentence in describe_night_flats(self._results, self._camera, summaries):
                 self._callbacks.on_note(sentence)
-
-    def _plan(self, exposure: FileExposure) -> list[BatchSpec]:
-        """Return the batches of an exposure. The one with all detectors is last, because its verdict uses the others."""
-        camera, info = self._camera, exposure.info
-        expected = expected_detectors(camera, read_out_names=exposure.read_out)
-        plans = plan_batches(exposure.raws.values(), camera=camera, registry=self._pipeline_registry, expected=expected)
-        main_plan = next((plan for plan in plans if plan.expected >= expected), plans[0])
-        # Science and wavefront sensors can have the same pipeline, and then share a batch.
-        pipelines = sorted({plan.pipeline: None for plan in plans}, key=lambda pipeline: pipeline == main_plan.pipeline)
-        return [
-            BatchSpec(
-                key=BatchKey(run=PROMPT, exposure_id=info.exposure_id, pipeline=pipeline),
-                camera=camera.name,
-                image_type=info.image_type.value,
-                expected=frozenset(detector for plan in pipeline_plans for detector in plan.expected),
-                raws={detector: uri for plan in pipeline_plans for detector, uri in plan.raws.items()},
-                info=info.to_stored(),
-                time_limit_ms=pipeline_plans[0].time_limit_ms,
-            )
-            for pipeline in pipelines
-            if (pipeline_plans := [plan for plan in plans if plan.pipeline == pipeline])
-        ]
 
     @contextlib.asynccontextmanager
     async def _submit(self, batches: Sequence[BatchSpec]) -> AsyncIterator[dict[BatchKey, "asyncio.Task[JobOutcomes]"]]:
@@ -258,16 +273,29 @@ class _CameraProcessor:
             await asyncio.gather(*tasks.values(), return_exceptions=True)
 
     async def _process(self, exposures: Sequence[FileExposure]) -> None:
-        plans = [self._plan(exposure) for exposure in exposures]
-        async with self._submit([batch for batches in plans for batch in batches]) as tasks:
-            for exposure, batches in zip(exposures, plans, strict=True):
-                for batch in batches:
-                    outcomes = await tasks.pop(batch.key)
-                    gather = make_gather_job(batch, outcomes, exposure.quarantined)
-                    summary = await asyncio.to_thread(self._summary_maker.make_summary, gather)
+        journal = self._journal
+        async with self._submit(
+            [one for one in self._plan.list_batches(exposures) if not journal.has_results(one)]
+        ) as tasks:
+            for exposure in exposures:
+                for batch in self._plan.list_batches([exposure]):
+                    if batch.key in tasks:
+                        outcomes = await tasks[batch.key]
+                        journal.record(batch, outcomes, self._pool.crc32s)
+                        del tasks[batch.key]
+                    else:
+                        outcomes = journal.recall_outcomes(batch)
+                    summary = await asyncio.to_thread(self._summarise, exposure, batch, outcomes)
                 self._report(exposure, batch, outcomes, summary)
                 self._processed_exposures.add(summary.exposure)
                 self._callbacks.on_exposure_done()
+
+    def _summarise(self, exposure: FileExposure, batch: BatchSpec, outcomes: JobOutcomes) -> ExposureSummary:
+        if self._journal.has_summary(batch):
+            key = batch.key
+            if stored := self._results.latest_summary(batch.camera, key.exposure_id, pipeline=key.pipeline):
+                return stored
+        return self._summary_maker.make_summary(make_gather_job(batch, outcomes, exposure.quarantined))
 
     def _report(
         self, exposure: FileExposure, batch: BatchSpec, outcomes: JobOutcomes, summary: ExposureSummary
@@ -286,7 +314,7 @@ class _CameraProcessor:
             results = self._summary_maker.recent_results.results_of(summary)
             calibs = tuple(sorted({kind for result in results for kind in result.provenance.calibs}))
             choices = self._explain_calibs(summary, results[0], files[0]) if summary.is_sky and results else ()
-            self._hindsight.add(_MeasuredExposure(summary, files, calibs, choices))
+            self._hindsight.add(UnjudgedExposure(summary, files, calibs, choices))
         else:
             message = "the exposure has no image that can be judged"
             problems = {path: FileProblem(path, "no_image", message) for path in files} | problems
@@ -307,9 +335,12 @@ class _CameraProcessor:
         summaries = results.summaries(camera.name, day_obs=night[0].info.day_obs, limit=None, run=PROMPT)
         # A sky exposure ends a calibration sequence, so the planner needs placeholders for the unprocessed exposures too.
         pending = (exposure for exposure in night if exposure.info.exposure_id not in self._processed_exposures)
-        summaries += [summarise(make_gather_job(self._plan(exposure)[-1], {}, {}), run=PROMPT) for exposure in pending]
+        summaries += [
+            summarise(make_gather_job(self._plan.list_batches([exposure])[-1], {}, {}), run=PROMPT)
+            for exposure in pending
+        ]
         planner = BuildPlanner(results, camera, self._pipeline_registry)
-        far_future = datetime.now(UTC) + timedelta(days=1)  # no further file will arrive, so every sequence is over
+        far_future = utc_now() + timedelta(days=1)  # no further file will arrive, so every sequence is over
         while due_groups := choose_builds(
             planner.find_sequences(summaries, now=far_future, timed_out_exposures=self._processed_exposures),
             self._started_builds,
@@ -317,7 +348,7 @@ class _CameraProcessor:
             self._started_builds |= {group.key: True for group in due_groups}
             for group in due_groups:
                 if reason := find_blocking_reason(results, camera, group):
-                    self._callbacks.on_note(
+                    self._build_notes.append(
                         f"{self._name_calib(group.kind, group.exposure_ids[-1], len(group.exposure_ids))} is not applied: {reason}"
                     )
             batches = [batch for group in due_groups if (batch := planner.plan_build(group)) and batch.raws]
@@ -327,6 +358,7 @@ class _CameraProcessor:
                     summary = await asyncio.to_thread(
                         self._summary_maker.make_summary, make_gather_job(batch, outcomes, {})
                     )
+                    self._journal.record_builds(outcomes)
                     self._report_build(batch, outcomes, summary)
 
     def _report_build(self, batch: BatchSpec, outcomes: JobOutcomes, summary: ExposureSummary) -> None:
@@ -335,7 +367,9 @@ class _CameraProcessor:
         built = [outcome for outcome in outcomes.values() if isinstance(outcome, dict)]
         calib = self._name_calib(name_built_calib(batch.key.pipeline), batch.key.exposure_id, len(batch.inputs))
         if change := summary.metrics.get("calib_change"):
-            self._callbacks.on_note(f"{calib} has a rival, and each exposure of the sky chooses between them. {change}")
+            self._build_notes.append(
+                f"{calib} has a rival, and each exposure of the sky chooses between them. {change}"
+            )
 
         states = {metrics.get("calib_state") for metrics in built if "calib_change" not in metrics}
         if states - {CalibState.CERTIFIED.value}:
@@ -345,68 +379,9 @@ class _CameraProcessor:
                 else "it failed its verification"
             )
         if reasons:
-            self._callbacks.on_note(f"{calib} is not applied: {reasons[0]}")
+            self._build_notes.append(f"{calib} is not applied: {reasons[0]}")
 
     def _name_calib(self, kind: str, last_exposure_id: int, n_inputs: int) -> str:
         """Return the name of a calib for a message, with the file of its last exposure."""
         count = pluralize(n_inputs, "exposure")
         return f"The master {kind} from {count} (up to {self._first_files[last_exposure_id]})"
-
-
-class CalibNotes:
-    """Makes one note for each calib and reason, however many exposures are affected."""
-
-    def __init__(self) -> None:
-        self._reported: set[tuple[str, str | None]] = set()
-
-    def make_notes(self, path: Path, uses: Sequence[CalibUse]) -> Iterator[str]:
-        """Yield the new notes on an exposure: for each kind that it lacks, why the best calib is not applied."""
-        explained_kinds = {use.kind for use in uses if use.is_applied}
-        for use in uses:
-            is_news = use.kind not in explained_kinds or use.reason_code == "refused"
-            if not is_news or use.reason_code in _SILENT_REASONS:
-                continue
-            explained_kinds.add(use.kind)
-            if (use.calib_id, use.reason_code) not in self._reported:
-                self._reported.add((use.calib_id, use.reason_code))
-                yield f"The master {use.kind} {use.calib_id} is not applied to {path} and similar exposures: {use.reason}."
-
-
-class HindsightReporter:
-    """Passes on the verdicts of calibration exposures at once, and judges the exposures of the sky at the end.
-
-    The last night may have the clearest exposures of a field, so no earlier one is final before it.
-    """
-
-    def __init__(
-        self, results: ResultsStore, report: Callable[[JudgedExposure], None], *, requirements: Path | None
-    ) -> None:
-        self._results, self._report, self._requirements = results, report, requirements
-        self._held: list[_MeasuredExposure] = []
-
-    def add(self, exposure: _MeasuredExposure) -> None:
-        """Add an exposure. Those of the sky must come in time order."""
-        if exposure.summary.verdict is None or self._held:
-            self._held.append(exposure)
-        else:
-            self._pass_on(exposure)
-
-    def finish(self) -> None:
-        """Judge and report the exposures that are held back."""
-        held, self._held = self._held, []
-        summaries = [exposure.summary for exposure in held]
-        for last in {(summary.day_obs, summary.pipeline): summary for summary in summaries}.values():
-            FeatureStore(self._results.engine).put_baselines(last)
-
-        verdicts = judge_with_hindsight(summaries, self._results, requirements=self._requirements)
-        for exposure, (summary, verdict) in zip(held, verdicts, strict=True):
-            summary.verdict = verdict or summary.verdict
-            add_recognised_sweep(summary, self._results)
-            self._pass_on(exposure)
-
-    def _pass_on(self, exposure: _MeasuredExposure) -> None:
-        summary = exposure.summary
-        if summary.verdict is None:  # Hindsight has failed.
-            add_verdict(summary, self._results, self._results.results_of(summary), requirements=self._requirements)
-        if summary.verdict is not None:
-            self._report(JudgedExposure(summary, summary.verdict, exposure.files, exposure.calibs, exposure.choices))

@@ -24,7 +24,7 @@ events:
   - {at_s: 0.0, fault: {kind: delay, exposures: [1], detectors: [R22_S00, R22_S22], by_s: 20, after_summary: true}}
   - {at_s: 0.0, fault: {kind: duplicate, exposures: [2], detectors: [R22_S01]}}
   - {at_s: 0.0, fault: {kind: truncate, exposures: [2], detectors: [R22_S02]}}
-  - {at_s: 0.0, fault: {kind: truncate, exposures: [2], detectors: [R22_S10], mended_after_s: 5, after_quarantine: true}}
+  - {at_s: 0.0, fault: {kind: truncate, exposures: [2], detectors: [R22_S10], replaced_after_s: 5, after_quarantine: true}}
   - {at_s: 0.0, fault: {kind: corrupt, exposures: [2], detectors: [R22_S12]}}
   - {at_s: 0.0, fault: {kind: corrupt, what: everything, exposures: [3], detectors: [R22_S20]}}
   # From here on, only the truncated raw is outstanding; it takes a while to be rejected.

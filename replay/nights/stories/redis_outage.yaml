@@ -17,13 +17,13 @@ plan:
   blocks: [{kind: science, n: 4, physical_filter: r_57}]
 light: true
 system:
-  settings: {lease_ms: 2000, gather_lease_ms: 3000, lead_ttl_s: 15.0, grace_ms: 200, gather_timeout_s: 20.0, regather_timeout_s: 40.0, drain_s: 2.0, build_calibs: false}
+  settings: {lease_ms: 2000, gather_lease_ms: 3000, leader_lease_s: 15.0, grace_ms: 200, gather_timeout_s: 20.0, regather_timeout_s: 40.0, drain_s: 2.0, build_calibs: false}
 events:
   - {at_s: 0.0, kind: control, change: {shedding: {enabled: false}}, by: story, reason: all detectors}
   - {at_s: 66.5, fault: {kind: outage, target: valkey, for_s: 3.0}}
   - {at_s: 66.5, fault: {kind: kill, target: head}}
   # All raws have arrived before the first result, so only a rescan of the raw store can recover them. The head's
   # leader lease outlasts the outage, so only the server's restart tells the head to rescan.
-  - {at_s: 0.0, fault: {kind: payload, does: slow, for_s: 1.0, exposures: [3]}}
+  - {at_s: 0.0, fault: {kind: payload, behaviour: slow, for_s: 1.0, exposures: [3]}}
   - {at_s: 101.0, kind: await, exposure: 2026112000003, until: result}
   - {at_s: 101.0, fault: {kind: power_cut, lost_since: 2026112000003}}

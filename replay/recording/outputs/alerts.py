@@ -18,7 +18,6 @@ from rapid.head.services.protocol import LeaderContext, ServiceSettings
 from rapid.job_queue.client import AsyncJobQueue
 from rapid.job_queue.event_feed import EventSubscription
 from rapid.job_queue.models import BatchKey, Event, EventKind
-from rapid.stores.alerts.models import ALERT_EVENT_KEY
 from rapid.stores.alerts.store import AlertStore
 from rapid.stores.results.models import ExposureSummary
 from rapid.stores.results.store import ResultsStore
@@ -82,8 +81,8 @@ class _OrderedNight:
 
     async def publish(self, _kind: EventKind, *, data: Mapping[str, Any]) -> None:
         """Note the alert that an event announces."""
-        if data.get(ALERT_EVENT_KEY):
-            self._changed_ids.add(data[ALERT_EVENT_KEY])
+        if data.get("alert"):
+            self._changed_ids.add(data["alert"])
 
     async def read(self) -> list[Event]:
         """Record what the last summary has caused, and announce the next one. Raise `EOFError` after the last."""

@@ -12,7 +12,7 @@ import structlog
 from rapid.base.text.json_text import encode_json
 from rapid.definitions.camera.store import load_camera
 from rapid.job_queue.models import PROMPT
-from rapid.publish.active_optics import ActiveOptics
+from rapid.publish.active_optics import ActiveOpticsDestination
 from rapid.publish.delivery import Delivery, ResultsDestination
 from rapid.publish.destinations import RowSink
 from rapid.publish.messages import OutboxMessage
@@ -141,13 +141,15 @@ class _ZernikeRecorder:
         for detector, table in tables.items():
             average = table.as_array()[0]
             row = dict(zip(average.dtype.names, average.tolist(), strict=True), visit=visit)
-            self._inbox.add(ActiveOptics.name, [("zernikes", load_camera(instrument).by_id[detector].name, row)])
+            self._inbox.add(
+                ActiveOpticsDestination.name, [("zernikes", load_camera(instrument).by_id[detector].name, row)]
+            )
 
     def complete(self, *_: object) -> list[int]:
         return []  # Which corners get a placeholder depends on the speed of the night.
 
 
-class _RecordedActiveOptics(ActiveOptics):
+class _RecordedActiveOptics(ActiveOpticsDestination):
     """The destination of wavefronts, with a recorder as its repository."""
 
     repository: _ZernikeRecorder
@@ -195,7 +197,7 @@ class RecordingParts(PublishParts):
         """Return a plugin that sends nothing."""
         return _UnsentPlugin(name)
 
-    def make_active_optics(self, *arguments: Any, **options: Any) -> ActiveOptics:
+    def make_active_optics(self, *arguments: Any, **options: Any) -> ActiveOpticsDestination:
         """Return a destination of wavefronts that needs no Butler."""
         destination = _RecordedActiveOptics(*arguments, **options)
         destination.repository = _ZernikeRecorder(self._inbox)

@@ -9,7 +9,7 @@ from rapid.display.app import create_app
 from rapid.display.settings import DisplaySettings
 from rapid.errors import ConfigurationError
 from rapid.job_queue.valkey import free_port
-from tests.integration.rapid.publish.alerts.services import serve_web
+from tests.support.alerts.services import serve_web
 
 TOKENS = {
     "Bearer gt-ann.secret": {"username": "ann", "token_type": "internal", "scopes": ["exec:admin"]},

@@ -49,9 +49,9 @@ from rapid.system.alerts import make_alert_senders
 from rapid.system.logs import configure_logs
 from rapid.system.metric_sinks import open_sinks
 from rapid.system.settings import make_settings
-from tests.integration.rapid.outside.kafka.conftest import Broker
-from tests.integration.rapid.publish.metric_stores.test_influx import make_document
 from tests.support.kafka_login import make_login_options, serve_login
+from tests.support.outside.kafka import Broker
+from tests.support.publish.influx import make_document
 from tests.support.waiting import async_wait_until, wait_until
 
 MARKER = "zqxjkv"

@@ -41,7 +41,7 @@ from rapid.outside.kafka.subscription import Subscription
 from rapid.outside.kafka.values import ValueDecoder
 from rapid.outside.telemetry.influx import TelemetryError, open_telemetry
 from rapid.publish import delivery
-from rapid.publish.active_optics import ActiveOptics
+from rapid.publish.active_optics import ActiveOpticsDestination
 from rapid.publish.alerts import compose
 from rapid.publish.alerts.channels import mail
 from rapid.publish.alerts.trial import try_receiver
@@ -107,7 +107,7 @@ def short_timeouts(monkeypatch) -> None:
         def __init__(self, *, read: float, **_) -> None:
             super().__init__(connect=TIMEOUT_S, read=min(read, 0.1))
 
-    monkeypatch.setattr(urllib3, "Timeout", ShortTimeout)
+    monkeypatch.setattr("requests.adapters.TimeoutSauce", ShortTimeout)
     monkeypatch.setitem(LIBPQ_TIMEOUTS, "connect_timeout", 2)
     monkeypatch.setattr(s3, "READ_TIMEOUT_S", 0.1)
     monkeypatch.setattr(mail, "TIMEOUT_S", 0.1)
@@ -131,7 +131,7 @@ def open_catalogue(server: SilentServer) -> ButlerCatalogue:
 
 def prepare_active_optics(server: SilentServer) -> None:
     products = open_products(str(server.folder / "products"))
-    with closing(ActiveOptics(server.make_repository(), "chain", products)) as destination:
+    with closing(ActiveOpticsDestination(server.make_repository(), "chain", products)) as destination:
         destination.prepare("LSSTCam")
 
 

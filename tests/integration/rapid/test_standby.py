@@ -17,7 +17,7 @@ def handle(line):
     if line == "crash\\n":
         os._exit(3)
     files = [path.resolve().name for path in Path("/proc/self/fd").iterdir()]
-    title = Path("/proc/self/cmdline").read_text().split("\\0")[0]
+    title = Path("/proc/self/cmdline").read_text().replace("\\0", " ").split()[0]
     return repr(("wave" in sys.modules, os.environ["GREETING"], "parent.txt" in files, title == "child"))
 
 serve_lines(handle, niceness=0)

@@ -63,7 +63,7 @@ def test_the_client_of_a_script_loads_only_redis_and_pydantic() -> None:
     assert list_imports("import rapid.client") <= REDIS | PYDANTIC
 
 
-HEAD = "rapid.system.run, rapid.head.role, rapid.outside.arrival.bucket, rapid.board.control.backup, rapid.board.campaign.listings"
+HEAD = "rapid.system.run, rapid.head.role, rapid.outside.arrival.bucket, rapid.coordination.control.backup, rapid.coordination.campaign.listings"
 
 
 @pytest.mark.parametrize(
@@ -76,7 +76,7 @@ HEAD = "rapid.system.run, rapid.head.role, rapid.outside.arrival.bucket, rapid.b
             {"numpy"},
             id="gather",
         ),
-        pytest.param("rapid.gather.plot_process", {"numpy", "cv2", "matplotlib"}, id="plots"),
+        pytest.param("rapid.gather.plot_process", {"numpy", "cv2"}, id="plots"),
         pytest.param("rapid.system.run, rapid.display.app", {"numpy"}, id="display"),
     ],
 )
@@ -112,7 +112,19 @@ def test_a_payload_process_starts_without_libraries_for_files_plots_and_fits() -
 
 NUMBA = {"numba", "llvmlite", "numpy", "scipy", "cffi", "pycparser"}
 """The packages that numba imports if they are installed."""
-JUDGE = {"sqlalchemy", "structlog", "greenlet", "cv2", "sep", "erfa", "botocore", "watchdog", "psutil"}
+JUDGE = {
+    "sqlalchemy",
+    "structlog",
+    "greenlet",
+    "cv2",
+    "sep",
+    "erfa",
+    "botocore",
+    "watchdog",
+    "psutil",
+    "cachetools",
+    "setproctitle",
+}
 """What else judging a frame may import. Each further package delays every start."""
 
 

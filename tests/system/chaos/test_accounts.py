@@ -21,7 +21,7 @@ from rapid.stores.results.raw_changes import REVISION_KEY
 from rapid.stores.results.store import open_results
 from replay.checking.invariants import RawStateChecker, find_pending_afterburners
 from replay.checking.products import PLOT_TIMEOUT_S, Interruption
-from replay.recording.delivered import Delivery, DeliveryLog
+from replay.recording.delivered import DeliveryLog, RawDelivery
 from tests.support.records import WHEN, make_result, make_summary
 from tests.support.valkey import serve_valkey
 from tests.support.waiting import TIMEOUT_S
@@ -38,12 +38,12 @@ class SmallNight:
         self.url = url
         self.products = DirectoryStore(folder / "products")
         self.results = open_results(str(folder / "results.sqlite"))
-        self.board = JobQueue(url, "LSSTCam")
-        raws = {n: Delivery(f"/raws/{n}.fits", RAW_SHA256, is_whole=True) for n in (0, 1)}
+        self.job_queue = JobQueue(url, "LSSTCam")
+        raws = {n: RawDelivery(f"/raws/{n}.fits", RAW_SHA256, is_whole=True) for n in (0, 1)}
         self.delivered = DeliveryLog({EXPOSURE: raws})
-        self.state_checker = RawStateChecker("LSSTCam", self.delivered, self.results, self.products, self.board)
+        self.state_checker = RawStateChecker("LSSTCam", self.delivered, self.results, self.products, self.job_queue)
         key = BatchKey(exposure_id=EXPOSURE, pipeline="quicklook")
-        self.board.post(
+        self.job_queue.post(
             BatchSpec(
                 key=key,
                 camera="LSSTCam",
@@ -53,14 +53,14 @@ class SmallNight:
             )
         )
         for _ in range(2):
-            job = self.board.claim(WorkerSpec(worker_id="w"), timeout_s=TIMEOUT_S)
+            job = self.job_queue.claim(WorkerSpec(worker_id="w"), timeout_s=TIMEOUT_S)
             assert job is not None
             self.store_result(job.detector)
-            self.board.complete(job, {})
-        gather = self.board.next_gather("g", timeout_s=TIMEOUT_S)
+            self.job_queue.complete(job, {})
+        gather = self.job_queue.next_gather("g", timeout_s=TIMEOUT_S)
         assert gather is not None
         self.store_summary(version=1)
-        self.board.complete_gather(gather, {})
+        self.job_queue.complete_gather(gather, {})
 
     def store_result(self, detector: int) -> None:
         key = f"{detector}.binned.fits"
@@ -100,20 +100,20 @@ def put_failure(night: SmallNight) -> None:
 
 
 def lose_raw(night: SmallNight) -> None:
-    night.delivered.raws[EXPOSURE][2] = Delivery("/raws/2.fits", RAW_SHA256, is_whole=True)
+    night.delivered.raws[EXPOSURE][2] = RawDelivery("/raws/2.fits", RAW_SHA256, is_whole=True)
 
 
 def change_raw(night: SmallNight) -> None:
-    night.delivered.raws[EXPOSURE][1] = Delivery("/raws/1.fits", "2" * 64, is_whole=True)
+    night.delivered.raws[EXPOSURE][1] = RawDelivery("/raws/1.fits", "2" * 64, is_whole=True)
 
 
 def truncate_raw(night: SmallNight) -> None:
-    night.delivered.raws[EXPOSURE][1] = Delivery("/raws/1.fits", RAW_SHA256, is_whole=False)
+    night.delivered.raws[EXPOSURE][1] = RawDelivery("/raws/1.fits", RAW_SHA256, is_whole=False)
 
 
 def expect_another_detector(night: SmallNight) -> None:
-    night.delivered.raws[EXPOSURE][2] = Delivery("/raws/2.fits", RAW_SHA256, is_whole=True)
-    night.board.expect(BatchKey(exposure_id=EXPOSURE, pipeline="quicklook"), [0, 1, 2])
+    night.delivered.raws[EXPOSURE][2] = RawDelivery("/raws/2.fits", RAW_SHA256, is_whole=True)
+    night.job_queue.expect(BatchKey(exposure_id=EXPOSURE, pipeline="quicklook"), [0, 1, 2])
 
 
 def leave_partial_file(night: SmallNight) -> None:
@@ -149,7 +149,7 @@ def night(url, tmp_path):
         client.flushall()
     small = SmallNight(tmp_path, url)
     yield small
-    small.board.close()
+    small.job_queue.close()
     small.results.close()
 
 
@@ -191,7 +191,7 @@ def test_each_inconsistency_is_reported(night, corrupt, expected_problem):
     ],
 )
 def test_only_its_own_retake_lets_a_batch_skip_a_version(night, version, revision, is_excused):
-    night.board.execute(redo, BatchKey(exposure_id=EXPOSURE, pipeline="quicklook"), {0: "/raws/0.fits"})
+    night.job_queue.execute(redo, BatchKey(exposure_id=EXPOSURE, pipeline="quicklook"), {0: "/raws/0.fits"})
     night.results.put_summary(make_summary(1, version, control={REVISION_KEY: revision}))
     problems = list(night.state_checker.find_summary_problems())
     assert any("has summaries of versions" in problem for problem in problems) is not is_excused
@@ -225,7 +225,7 @@ def test_an_unreferenced_plot_is_accepted_only_if_its_gather_was_interrupted(nig
         night.delivered,
         night.results,
         night.products,
-        night.board,
+        night.job_queue,
         interruptions=[Interruption(at_s, at_s)],
     )
     assert (night.problems() == []) is is_excused
@@ -247,12 +247,12 @@ def test_after_a_power_cut_the_completion_count_may_be_too_low_but_not_too_high(
 
 def test_batches_that_expired_from_redis_are_looked_up_in_the_results_store(night):
     short_memory_checker = RawStateChecker(
-        "LSSTCam", night.delivered, night.results, night.products, night.board, memory_s=60.0
+        "LSSTCam", night.delivered, night.results, night.products, night.job_queue, memory_s=60.0
     )
     assert list(short_memory_checker.find_batch_problems()) == []
-    night.board.advance_clock(7 * 86_400_000)
-    night.board.tick()
-    assert night.board.recent(9) == []
+    night.job_queue.advance_clock(7 * 86_400_000)
+    night.job_queue.tick()
+    assert night.job_queue.recent(9) == []
     assert f"exposure {EXPOSURE} is not in the job queue" in list(night.state_checker.find_unfinished())
     assert list(night.state_checker.find_batch_problems()) == ["2 completions were counted, 0 detectors are finished"]
     assert list(short_memory_checker.find_unfinished()) == []
@@ -272,7 +272,7 @@ def test_a_plot_newer_than_the_cutoff_need_not_be_referenced_yet(night):
 
 def test_an_afterburner_is_pending_until_the_head_has_enqueued_it(night):
     def list_pending():
-        return list(find_pending_afterburners(night.board, night.results, load_camera("LSSTCam"), [quicklook]))
+        return list(find_pending_afterburners(night.job_queue, night.results, load_camera("LSSTCam"), [quicklook]))
 
     quicklook = Pipeline(name="quicklook", version="1", description="Quick look", steps=[{"payload": "assemble"}])
     assert list_pending() == []
@@ -280,5 +280,7 @@ def test_an_afterburner_is_pending_until_the_head_has_enqueued_it(night):
     assert list_pending() == [f"prompt.{EXPOSURE}.quicklook: its afterburner is not in the job queue"]
     key = BatchKey(exposure_id=EXPOSURE, pipeline="quicklook_after")
     raws = {0: "/raws/0.fits"}
-    night.board.post(BatchSpec(key=key, camera="LSSTCam", image_type="science", expected=frozenset(raws), raws=raws))
+    night.job_queue.post(
+        BatchSpec(key=key, camera="LSSTCam", image_type="science", expected=frozenset(raws), raws=raws)
+    )
     assert list_pending() == []

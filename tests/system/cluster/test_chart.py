@@ -51,9 +51,9 @@ from tests.cluster.chart import (
     render_chart,
 )
 from tests.cluster.manifests import K8S, OVERLAYS, list_pods, needs_kubectl, render
-from tests.integration.rapid.head.requests.real_ocps import SalIndex, start_ocps
 from tests.support.failover import run_server
 from tests.support.fork_server import ForkedProcess
+from tests.support.head.real_ocps import SalIndex, start_ocps
 from tests.support.neighbours import needs
 from tests.support.waiting import TIMEOUT_S, wait_until
 
@@ -192,6 +192,7 @@ def test_the_list_of_secrets_has_the_format_of_phalanx():
         ("tolerations[0].efect=NoSchedule", "efect"),
         ("duties={aos}", "active_optics"),
         ("shadow=false,duties={consdb}", "duties needs shadow"),
+        ("roles.publish.replicas=0", "needs roles.publish.replicas"),
         ("maxBacklogWorkers=9", "needs autoscaler: hpa or keda"),
         ("singleFrame.enabled=true,quota.requests\\.memory=9000Gi", "raise requests.memory there too"),
         ("settings.RAPID_SHADOW=true", "RAPID_SHADOW"),
@@ -206,8 +207,15 @@ def test_wrong_values_are_refused(value, message):
     assert message in process.stderr
 
 
+@pytest.mark.parametrize("name", ["RAPID_NOTIFY", "RAPID_NOTIFY_FILE", "RAPID_ALERTS"])
+def test_receivers_without_a_publisher_are_refused(name):
+    process = helm("template", str(CHART), f"--set=settings.{name}=/site/alerts/file")
+    assert f"settings.{name} needs roles.publish.replicas" in process.stderr
+    assert render_chart(f"--set=settings.{name}=/site/alerts/file,roles.publish.replicas=1")
+
+
 def test_the_settings_and_pools_of_plugins_are_accepted():
-    assert render_chart("--set=settings.RAPID_OUR_PLUGIN=1,settings.RAPID_LEAD_TTL_S=3,workers.science.pools={gpu}")
+    assert render_chart("--set=settings.RAPID_OUR_PLUGIN=1,settings.RAPID_LEADER_LEASE_S=3,workers.science.pools={gpu}")
 
 
 def test_the_schema_has_our_duties_and_keys():

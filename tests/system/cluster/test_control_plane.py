@@ -16,10 +16,11 @@ from rapid.job_queue.client import JobQueue
 from rapid.job_queue.models import BatchKey, BatchSpec, WorkerSpec
 from rapid.system.camera import load_and_register_camera
 from rapid.system.cluster.api import Cluster, EvictionBlockedError, PodReplacedError
-from rapid.system.cluster.canary_comparison import Comparison
+from rapid.system.cluster.canary_comparison import CanaryComparison
 from rapid.system.cluster.elastic import ScalingPolicy
 from rapid.system.cluster.outdated_pods import replace_outdated_pods
 from rapid.system.cluster.rollout import choose_canary, drain, restart, roll_out, wait_until_settled
+from rapid.system.cluster.upgrade import FORMATS, ROLES, stop_old_pods
 from rapid.system.elastic import run_elastic
 from tests.cluster.chart import needs_helm, render_chart
 from tests.cluster.control_plane import ADMIN, OBSERVER, OPERATOR, ControlPlane, missing_programs
@@ -27,7 +28,7 @@ from tests.cluster.faults import Fault, FaultProxy
 from tests.cluster.hollow_node import HollowNode
 from tests.cluster.manifests import K8S, OVERLAYS, render
 from tests.support.valkey import serve_valkey
-from tests.support.waiting import TIMEOUT_S
+from tests.support.waiting import TIMEOUT_S, wait_until
 
 pytestmark = pytest.mark.slow("a control plane starts in 20 s, and is shared by all tests here")
 
@@ -42,8 +43,8 @@ CUSTOM_KINDS = {
 }
 """Kinds of KEDA and the Prometheus operator, which an overlay needs to be installed."""
 
-GOOD = Comparison(True, (), 6, 3)
-WORSE = Comparison(False, ("psf_fwhm_arcsec is +12.0% off (9 sigma)",), 6, 3)
+GOOD = CanaryComparison(True, (), 6, 3)
+WORSE = CanaryComparison(False, ("psf_fwhm_arcsec is +12.0% off (9 sigma)",), 6, 3)
 
 
 def make_crd(kind: str, name: str) -> dict:
@@ -212,18 +213,20 @@ def test_the_controller_scales_up_for_a_backlog_within_its_permissions(
 ) -> None:
     cluster, messages = Cluster("rapid", plane.client(account="rapid-elastic")), list[str]()
     policy = ScalingPolicy(group=BACKLOG, pools=("science", "build"), max_workers=4, drain_s=1e-6)
-    with serve_valkey(tmp_path) as valkey, JobQueue(valkey.url, "LSSTCam") as board:
+    with serve_valkey(tmp_path) as valkey, JobQueue(valkey.url, "LSSTCam") as job_queue:
         for number in (1, 2, 3):
             raws = {detector: f"/raws/{number}/{detector}.fits" for detector in range(9)}
             key = BatchKey(exposure_id=2026112000000 + number, pipeline="quicklook")
-            board.post(BatchSpec(key=key, camera="LSSTCam", image_type="science", expected=frozenset(raws), raws=raws))
-        result = board.claim(WorkerSpec(worker_id="w0"))
-        claimed_ms = board.now_ms()
-        while board.now_ms() == claimed_ms:  # jobs that take no millisecond need no workers
+            job_queue.post(
+                BatchSpec(key=key, camera="LSSTCam", image_type="science", expected=frozenset(raws), raws=raws)
+            )
+        result = job_queue.claim(WorkerSpec(worker_id="w0"))
+        claimed_ms = job_queue.now_ms()
+        while job_queue.now_ms() == claimed_ms:  # jobs that take no millisecond need no workers
             pass
-        board.complete(result, {})
+        job_queue.complete(result, {})
         run_elastic(
-            cluster, board, [policy], interval_s=1, dry_run=False, once=True, stop=threading.Event(), report=messages.append
+            cluster, job_queue, [policy], interval_s=1, dry_run=False, once=True, stop=threading.Event(), report=messages.append
         )  # fmt: skip
     assert f"{BACKLOG}: 1 -> 4: 18 jobs of backlog" in messages[0]
     # As if its node were lost.
@@ -297,13 +300,13 @@ def test_an_apply_names_who_has_changed_a_size_or_an_image(plane: ControlPlane, 
 
 @pytest.mark.parametrize("comparison", [GOOD, None], ids=["as good as before", "not compared"])
 def test_a_good_version_goes_to_one_raft_then_to_all(
-    cluster: Cluster, node: HollowNode, comparison: Comparison | None
+    cluster: Cluster, node: HollowNode, comparison: CanaryComparison | None
 ) -> None:
     group, messages, observed = cluster.group(NAME), list[str](), list[object]()
     canary = choose_canary(group, load_and_register_camera("LSSTCam"))
     image = f"rapid:{'compared' if comparison else 'alone'}"
 
-    def observe(detectors: frozenset[int]) -> Comparison | None:
+    def observe(detectors: frozenset[int]) -> CanaryComparison | None:
         observed.append((detectors, {pod.name: pod.image for pod in cluster.pods() if pod.group == NAME}))
         return comparison
 
@@ -321,7 +324,7 @@ def test_a_good_version_goes_to_one_raft_then_to_all(
 def test_a_bad_version_is_rolled_back_and_never_gets_past_the_canary(
     cluster: Cluster, node: HollowNode, how: str
 ) -> None:
-    def observe(_detectors: frozenset[int]) -> Comparison:
+    def observe(_detectors: frozenset[int]) -> CanaryComparison:
         if how == "Redis down":
             raise StoreError("Redis is down")
         return WORSE
@@ -479,3 +482,56 @@ def test_a_group_is_scaled_and_updated_by_command(
     assert status == 0
     assert "were not compared" in output
     assert {pod.image for pod in cluster.pods() if pod.group == BACKLOG} == {"rapid:typed"}
+
+
+# Upgrades that change a format
+
+UPGRADED_SIZES = {"rapid-head": 2, "rapid-gather": 1, "rapid-valkey": 1, **SIZES}
+
+
+def apply_version(plane: ControlPlane, image: str, *, is_old: bool, only: str = "") -> None:
+    """Apply the summit's workloads with an image. Those of an old version lack the label of the formats."""
+    workloads = [item for item in render_summit() if item["kind"] in {"Deployment", "StatefulSet"}]
+    for item in workloads:
+        item["spec"]["replicas"] = UPGRADED_SIZES.get(item["metadata"]["name"], 0)
+        template = item["spec"]["template"]
+        if template["metadata"]["labels"]["app.kubernetes.io/component"] in ROLES:
+            template["spec"]["containers"][0]["image"] = image
+            if is_old:
+                del template["metadata"]["labels"]["rapid/formats"]
+    chosen = [item for item in workloads if only in {"", item["metadata"]["name"]}]
+    plane.kubectl("apply", "--server-side", "--force-conflicts", "-f", "-", text=yaml.safe_dump_all(chosen))
+
+
+def test_a_new_head_stops_all_old_roles_while_no_new_one_is_ready(plane: ControlPlane, cluster: Cluster) -> None:
+    head = Cluster("rapid", plane.client(account="rapid-head"))
+    n_pods = sum(UPGRADED_SIZES.values()) - UPGRADED_SIZES["rapid-valkey"]
+
+    def list_roles() -> list[tuple[str, str]]:
+        return [(pod.image, pod.formats) for pod in cluster.pods() if pod.component in ROLES]
+
+    # New pods wait for the migration, so a rolling update alone would never end.
+    with HollowNode(plane, broken=["rapid:new"]):
+        apply_version(plane, "rapid:old", is_old=True)
+        wait_until(lambda: list_roles() == [("rapid:old", "")] * n_pods, "the old version runs")
+        old_uids = {pod.uid for pod in cluster.pods()}
+        valkey = wait_until(lambda: [pod.uid for pod in cluster.list_stateful_pods() if pod.component == "valkey"])
+
+        apply_version(plane, "rapid:new", is_old=False, only="rapid-head")
+        with pytest.raises(StoreError, match="all roles need this version's chart"):
+            stop_old_pods(head, timeout_s=0.5, report=print)
+        assert old_uids <= {pod.uid for pod in cluster.pods()}
+
+        apply_version(plane, "rapid:new", is_old=False)
+        stop_old_pods(head, timeout_s=TIMEOUT_S, report=print)
+        assert set(list_roles()) <= {("rapid:new", FORMATS)}
+        wait_until(lambda: list_roles() == [("rapid:new", FORMATS)] * n_pods, "all groups have their sizes again")
+
+        assert valkey == [pod.uid for pod in cluster.list_stateful_pods() if pod.component == "valkey"]
+        assert list_requested(plane, "rapid-head") == list_allowed("rapid-upgrade")
+
+    with HollowNode(plane):
+        plane.kubectl(
+            "apply", "--server-side", "--force-conflicts", "-f", "-", text=yaml.safe_dump_all(render_summit())
+        )
+        plane.kubectl("delete", "pods", "--all")

@@ -203,7 +203,7 @@ def test_too_few_exposures_are_no_proof():
 
 def group(replicas, pinned):
     return Workload(
-        name="rapid-worker-science", kind=WorkloadKind.STATEFUL_SET, component="worker", image="i", wanted=replicas,
+        name="rapid-worker-science", kind=WorkloadKind.STATEFUL_SET, component="worker", image="i", n_desired=replicas,
         ready=replicas, updated=replicas, pinned=pinned,
     )  # fmt: skip
 
@@ -248,17 +248,17 @@ def test_status_names_detectors_without_a_worker_and_workers_without_a_pod():
     def worker(name, pinned, state="parked"):
         return WorkerState(worker_id=name, state=state, seen_ms=1000, pools="science", pinned=pinned)
 
-    board = JobQueueStatus(
+    job_queue = JobQueueStatus(
         now_ms=3000, mode=WorkerMode.CONSUMING, running=0, delayed=0, gathers_due=0, gathers_running=0, dead_letters=0,
         workers=(worker("w-0", "0 1"), worker("w-1", "2", "silent"), worker("ghost", "3")),
     )  # fmt: skip
     pods = [Pod(name=name, component="worker", is_ready=True) for name in ("w-0", "w-1", "w-2")]
-    status = make_cluster_status("ns", "cam", [], pods, board, range(5))
+    status = make_cluster_status("ns", "cam", [], pods, job_queue, range(5))
     assert status.unowned == (2, 4)
     assert status.strangers == ("ghost",)
     assert [row.has_problem for row in status.pods] == [False, True, True]
     assert status.pods[0].heartbeat_age_s == 2.0
-    pooled = board.model_copy(update={"workers": (*board.workers, worker("any", ""))})
+    pooled = job_queue.model_copy(update={"workers": (*job_queue.workers, worker("any", ""))})
     assert make_cluster_status("ns", "cam", [], pods, pooled, range(5)).unowned == ()
 
 
@@ -267,22 +267,30 @@ def test_status_names_detectors_without_a_worker_and_workers_without_a_pod():
 
 def test_only_pods_of_lost_nodes_that_should_have_stopped_are_removed():
     now = datetime(2026, 11, 20, 3, 0, tzinfo=UTC)
-    late = Pod(name="rapid-valkey-0", is_leaving=True, is_cut_off=True, ends_by=now - timedelta(seconds=30))
+    late = Pod(
+        name="rapid-valkey-0",
+        is_terminating=True,
+        is_node_unreachable=True,
+        termination_deadline=now - timedelta(seconds=30),
+    )
     others = [
         Pod(name="at work"),
-        late.model_copy(update={"name": "drained, and slow to end", "is_cut_off": False}),
-        late.model_copy(update={"name": "may still end", "ends_by": now}),
+        late.model_copy(update={"name": "drained, and slow to end", "is_node_unreachable": False}),
+        late.model_copy(update={"name": "may still end", "termination_deadline": now}),
     ]
     assert find_lost_pods([late, *others], now) == [late]
 
 
 def test_outdated_workers_are_replaced_from_the_partition_on_and_the_failing_ones_first():
     group = Workload(
-        name="g", kind=WorkloadKind.STATEFUL_SET, component="worker", image="", wanted=13, ready=10, updated=1,
+        name="g", kind=WorkloadKind.STATEFUL_SET, component="worker", image="", n_desired=13, ready=10, updated=1,
         partition=8, revision="new",
     )  # fmt: skip
     pods = [Pod(name=f"g-{ordinal}", group="g", is_ready=ordinal != 9, revision="old") for ordinal in range(11)]
-    pods += [Pod(name="g-11", group="g", revision="old", is_leaving=True), Pod(name="g-12", group="g", revision="new")]
+    pods += [
+        Pod(name="g-11", group="g", revision="old", is_terminating=True),
+        Pod(name="g-12", group="g", revision="new"),
+    ]
     pods += [Pod(name="other-9", group="other", revision="old")]
     assert [pod.name for pod in find_outdated_pods(group, pods)] == ["g-9", "g-10", "g-8"]
 

@@ -93,16 +93,6 @@ def list_listening_ports(objects, container) -> set[int]:
     return ports or {int(get_settings(objects)["RAPID_METRICS_PORT"])}
 
 
-def test_the_previous_release_answers_every_probe(objects):
-    """Otherwise its pods would never become ready after the image has been rolled back."""
-    offered = (K8S.parent / "tests/compatibility/cb0f03b2.txt").read_text().splitlines()
-    workloads = [item["spec"]["template"]["spec"] for item in objects if item["kind"] in {"Deployment", "StatefulSet"}]
-    probes = [value for pod in workloads for key, value in pod["containers"][0].items() if key.endswith("Probe")]
-    paths = {probe["httpGet"]["path"].partition("?")[0] for probe in probes if "httpGet" in probe}
-    assert paths
-    assert {path for path in paths if f"head GET {path}()" not in offered} == set()
-
-
 def test_every_container_listens_where_probes_services_and_policies_look(objects):
     services = [item["spec"] for item in objects if item["kind"] == "Service"]
     policies = [item["spec"] for item in objects if item["kind"] == "NetworkPolicy"]

@@ -13,9 +13,9 @@ from rapid.errors import StoreError
 from rapid.stores.results.engine import limit_postgresql_waits
 from rapid.stores.results.store import open_results
 from tests.cluster.chart import SUMMIT, needs_helm, read_pooler_parameters, render_chart
-from tests.integration.payloads.lsst_pipeline.test_butler_pipeline import make_repository, payload
-from tests.integration.payloads.lsst_pipeline.test_butler_pipeline import postgres_url as postgres_url
-from tests.integration.payloads.lsst_pipeline.test_lsst_pipeline import make_frame
+from tests.support.lsst_pipeline.butler_pipeline import make_repository, payload
+from tests.support.lsst_pipeline.butler_pipeline import postgres_url as postgres_url
+from tests.support.lsst_pipeline.lsst_pipeline import make_frame
 from tests.support.pgbouncer import serve_pgbouncer
 from tests.support.records import make_result
 

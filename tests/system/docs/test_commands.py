@@ -8,8 +8,8 @@ from pathlib import Path
 import pytest
 
 from tests.support.fork_server import ForkedProcess
-from tests.system.docs.observatory import Observatory
-from tests.system.docs.pages import PAGES, SHELL, Block, leads_elsewhere, read_blocks, split_commands
+from tests.support.manual.observatory import Observatory
+from tests.support.manual.pages import PAGES, SHELL, Block, leads_elsewhere, read_blocks, split_commands
 
 WAIT_S = 240.0  # a campaign, on a machine that is busy
 SERVICE = re.compile(r"rapid (?:up|head|worker|gather|display|ingest --|publish (?!.*--(?:status|night)))")

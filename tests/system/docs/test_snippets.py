@@ -28,7 +28,7 @@ from rapid.system.settings import RoleSettings
 from replay.checking.tolerances import load_tolerances
 from replay.playing.fault_files import load_faults
 from replay.simulated.plan import load_plan
-from tests.system.docs.pages import PAGES, Block, read_blocks
+from tests.support.manual.pages import PAGES, Block, read_blocks
 
 REQUIRED_SETTINGS = {
     "camera": "LSSTCam",

@@ -2,9 +2,9 @@
 
 import pytest
 
+from tests.support.manual.newcomer import Newcomer, shell_blocks
+from tests.support.manual.tutorials import TUTORIALS
 from tests.support.small_cameras import write_small_camera
-from tests.system.docs.newcomer import Newcomer, shell_blocks
-from tests.system.docs.tutorials import TUTORIALS
 
 
 @pytest.mark.slow("simulates a night, and starts the whole system up to three times")

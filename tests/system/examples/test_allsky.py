@@ -13,10 +13,10 @@ from rapid.job_queue.models import EventKind
 from rapid.publish.rubintv.channels import load_catalogue
 from rapid.publish.rubintv.decide import find_product
 from rapid.stores.results.store import open_results
+from tests.support.examples.skies import make_sky, make_small
 from tests.support.fork_server import RAPID, ForkedProcess, run_rapid
 from tests.support.paths import ROOT
 from tests.support.waiting import wait_until
-from tests.system.examples.skies import make_sky, make_small
 
 
 def rapid(arguments: list[str], environment: dict[str, str], *, status: int = 0) -> str:
@@ -92,7 +92,7 @@ class Installation:
 def test_the_whole_system_runs_it(allsky, tmp_path):
     installation = Installation(tmp_path, allsky)
     try:
-        board = JobQueue(installation.url, "AllSkyDemo")
+        job_queue = JobQueue(installation.url, "AllSkyDemo")
         (installation.raws / "notes.txt").write_text("nobody's raw")
         (installation.raws / "MC_O_20261120_000001_R22_S11.fits").write_bytes(b"not this camera's format")
         (installation.raws / "allsky_20261120_000007.jpg").write_bytes(make_sky(cloudy_columns=400))
@@ -101,10 +101,10 @@ def test_the_whole_system_runs_it(allsky, tmp_path):
         events = {}
 
         def has_expected_events() -> bool:
-            events.update({event.kind: event for event in board.events("0", timeout_s=0.1)})
+            events.update({event.kind: event for event in job_queue.events("0", timeout_s=0.1)})
             return expected_kinds <= events.keys()
 
-        with board:
+        with job_queue:
             wait_until(has_expected_events, installation.logs, interval_s=0.2)
         assert events[EventKind.RAW_QUARANTINED].data["uri"].endswith("allsky_20261120_000008.jpg")
         results = open_results(str(installation.data / "results.sqlite"))

@@ -13,13 +13,13 @@ from astropy.io import fits
 from playwright.sync_api import expect
 
 from tests.support.browser import open_browser
+from tests.support.examples.examples import install
 from tests.support.fork_server import run_module, run_rapid
+from tests.support.manual.newcomer import Newcomer
+from tests.support.manual.pages import read_blocks
 from tests.support.paths import ROOT
+from tests.support.replays.pytest_plugin import QUIET
 from tests.support.waiting import TIMEOUT_S
-from tests.system.docs.newcomer import Newcomer
-from tests.system.docs.pages import read_blocks
-from tests.system.examples.conftest import install
-from tests.system.replay.test_pytest_plugin import QUIET
 
 pytestmark = [pytest.mark.slow("installs a package, and starts whole systems"), pytest.mark.timeout(600)]
 
@@ -114,6 +114,8 @@ def user(tmp_path):
     (package / "plots.py").write_text(next(text for text in examples if "def plot_read_noise" in text))
     pipeline = {"name": "quicklook", "extends": "quicklook", "steps": [{"payload": "glow"}]}
     (package / "pipelines/quad.yaml").write_text(json.dumps({"pipelines": [pipeline]}))
+    (package / "metrics").mkdir(exist_ok=True)
+    (package / "metrics/glow.yaml").write_text("metrics: {glow_e: {title: Glow}}")
     install(package.parent, tmp_path / "packages", tmp_path)
     user.variables["PYTHONPATH"] = str(tmp_path / "packages")
 

@@ -24,11 +24,11 @@ from replay.playing.targets import DirectoryTarget
 from replay.recording.regenerate import RawRegenerator
 from replay.simulated.plan import make_plan
 from replay.simulated.recording_of_plan import recording_of_plan
-from tests.compatibility.installation import Installation, open_installation
+from tests.support.examples.examples import install
+from tests.support.installation import Installation, open_installation
+from tests.support.manual.pages import read_blocks
 from tests.support.paths import ROOT
 from tests.support.waiting import TIMEOUT_S
-from tests.system.docs.pages import read_blocks
-from tests.system.examples.conftest import install
 
 pytestmark = pytest.mark.slow("starts all roles, and builds master biases")
 

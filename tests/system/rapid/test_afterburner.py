@@ -8,7 +8,7 @@ import redis
 from rapid.job_queue.models import BatchKey, EventKind
 from rapid.stores.results.models import DetectorResult
 from tests.support.night import make_plan, take_all
-from tests.system.rapid.conftest import Roles
+from tests.support.system.roles import Roles
 
 SITE = """
 pipelines:
@@ -127,7 +127,7 @@ def test_an_afterburner_joins_the_results_once_and_again_after_everything_was_fl
     with redis.Redis.from_url(roles.valkey.url) as client:
         client.flushall()
     roles.rewind_events()
-    roles.board.load()
+    roles.job_queue.load_lua_functions()
     roles.start("head", "head1")
     roles.start("worker", "w2")
     wait_for_added(roles, exposures[0])
@@ -140,6 +140,6 @@ def test_an_afterburner_joins_the_results_once_and_again_after_everything_was_fl
     }
     assert changed == {(exposures[0], 94)}
     assert after[exposures[0]][94].metrics.keys() >= ADDED
-    state = roles.board.state(BatchKey(exposure_id=exposures[0], pipeline="quicklook_after"))
+    state = roles.job_queue.state(BatchKey(exposure_id=exposures[0], pipeline="quicklook_after"))
     assert state.expected == {94}
-    assert roles.board.state(BatchKey(exposure_id=exposures[1], pipeline="quicklook_after")) is None
+    assert roles.job_queue.state(BatchKey(exposure_id=exposures[1], pipeline="quicklook_after")) is None

@@ -5,8 +5,8 @@ from datetime import datetime
 import numpy as np
 import psutil
 
-from rapid.board.next_visit import store
-from rapid.board.next_visit.models import NextVisit
+from rapid.coordination.next_visit import store
+from rapid.coordination.next_visit.models import NextVisit
 from rapid.stores.calibs.store import CalibStore
 from tests.support.night import make_plan, take_all
 from tests.support.waiting import wait_until
@@ -43,9 +43,9 @@ def test_calibs_are_mapped_for_an_announced_visit_before_its_first_raw(roles):
     roles.wait_for(lambda event: event.kind.value == "worker_joined")
     assert not find_mapped()
     for visit in visits:
-        roles.board.execute(store.announce, visit, validity_s=600, now_ms=1)
+        roles.job_queue.execute(store.announce, visit, validity_s=600, now_ms=1)
     wait_until(lambda: find_mapped() == paths, (roles.folder / "worker-0.log").read_text, interval_s=0.2)
-    assert roles.board.execute(store.cancel, "g")
+    assert roles.job_queue.execute(store.cancel, "g")
     roles.start("head", "head")
     roles.start("gather", "gather")
     (exposure_id,) = take_all(make_plan(SCIENCE), roles.raws)

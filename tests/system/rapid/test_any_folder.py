@@ -3,12 +3,10 @@
 import json
 import re
 import signal
-from datetime import datetime, timedelta
 
 import httpx
 import numpy as np
 import pytest
-from astropy.io import fits
 from typer.testing import CliRunner
 
 from payloads.verdict.verdict import Judgement
@@ -17,20 +15,10 @@ from rapid.stores.nightlog.store import NightLog
 from rapid.stores.results.store import open_results
 from tests.support.fork_server import RAPID, ForkedProcess, run_rapid
 from tests.support.small_cameras import make_sky
+from tests.support.system.any_folder import DUSK, write
 from tests.support.waiting import TIMEOUT_S, wait_until
 
-DUSK = datetime.fromisoformat("2026-11-21T01:00:00")
-HEADER = {"INSTRUME": "Small", "FILTER": "R", "XPIXSZ": 9.0, "FOCALLEN": 2000.0, "EGAIN": 1.0, "RDNOISE": 5.0}
-HEADER |= {"XBINNING": 1, "YBINNING": 1, "SITELAT": -30.0, "SITELONG": -70.0}
 BINNED = {"XBINNING": 2, "YBINNING": 2, "XPIXSZ": 18.0}
-
-
-def write(path, after_s, image_type, electrons, **keys):
-    counts = electrons + np.random.default_rng(round(10 * after_s)).normal(500, 5, electrons.shape)
-    begin = (DUSK + timedelta(seconds=after_s)).isoformat(timespec="milliseconds")
-    header = HEADER | {"IMAGETYP": image_type, "EXPTIME": 30.0 * (image_type == "LIGHT"), "DATE-OBS": begin} | keys
-    path.parent.mkdir(parents=True, exist_ok=True)
-    fits.PrimaryHDU(np.rint(counts).astype(np.uint16), fits.Header(header)).writeto(path)
 
 
 @pytest.mark.slow("starts all roles")

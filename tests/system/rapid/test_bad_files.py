@@ -91,7 +91,7 @@ def test_good_raws_between_bad_ones_are_processed_and_no_role_exits(tmp_path, mo
             resource.prlimit(pid, resource.RLIMIT_DATA, (MAX_MEMORY, MAX_MEMORY))
         with (
             httpx.Client(base_url=roles.display_url, trust_env=False, timeout=TIMEOUT_S) as display,
-            JobQueue(roles.redis_url, "SmallCam9") as board,
+            JobQueue(roles.redis_url, "SmallCam9") as job_queue,
         ):
 
             def read_state(exposure_id: int) -> str | None:
@@ -101,7 +101,7 @@ def test_good_raws_between_bad_ones_are_processed_and_no_role_exits(tmp_path, mo
             def has_ended(exposure_id: int) -> bool:
                 assert roles.processes() == started
                 if exposure_id in good:
-                    return read_state(exposure_id) == "finished" and bool(board.execute(get_announced, exposure_id))
+                    return read_state(exposure_id) == "finished" and bool(job_queue.execute(get_announced, exposure_id))
                 return read_state(exposure_id) in {"finished", "failed", "quarantined"}
 
             for exposure in [*good, *bad]:

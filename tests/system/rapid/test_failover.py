@@ -9,8 +9,8 @@ from rapid.job_queue.models import EventKind
 from tests.support.cluster import Cluster
 from tests.support.failover import Guarded
 from tests.support.night import adopt_small_camera, make_plan, take_all
+from tests.support.system.roles import Roles
 from tests.support.waiting import wait_until
-from tests.system.rapid.conftest import Roles
 
 SCIENCE = [{"kind": "science", "n": 1, "physical_filter": "r_57"}]
 
@@ -26,7 +26,7 @@ def test_a_replica_takes_over_and_the_jobs_that_it_missed_are_queued_again(tmp_p
             roles.start(role, role)
         (first,) = take_all(make_plan(SCIENCE), roles.raws)
         roles.wait_for_summary(first)
-        before = roles.board.server_id()
+        before = roles.job_queue.server_id()
         guarded.cut_off_replica()
         (second,) = take_all(make_plan(SCIENCE, first_seq_num=2), roles.raws)
         roles.wait_for(lambda event: event.kind is EventKind.EXPOSURE_POSTED and event.exposure_id == second)
@@ -38,7 +38,7 @@ def test_a_replica_takes_over_and_the_jobs_that_it_missed_are_queued_again(tmp_p
             second,
             third,
         }
-        assert roles.board.server_id() != before
+        assert roles.job_queue.server_id() != before
         assert {role.poll() for role in roles.processes.values()} == {None}
 
 
@@ -53,7 +53,7 @@ def test_a_night_continues_when_its_valkey_cluster_node_dies(tmp_path, monkeypat
             roles.start(role, role)
         (first,) = take_all(make_plan(SCIENCE), roles.raws)
         roles.wait_for_summary(first)
-        before = roles.board.server_id()
+        before = roles.job_queue.server_id()
         cluster.kill(cluster.place)
         (second,) = take_all(make_plan(SCIENCE, first_seq_num=2), roles.raws)
         wait_until(lambda: len(roles.results.complete_batches("SmallCam9", day_obs=20261120)) == 2)
@@ -61,7 +61,7 @@ def test_a_night_continues_when_its_valkey_cluster_node_dies(tmp_path, monkeypat
             first,
             second,
         }
-        assert roles.board.server_id() != before
+        assert roles.job_queue.server_id() != before
         assert {role.poll() for role in roles.processes.values()} == {None}
         # No role asks the wrong node over and over.
         others = [node for index, node in enumerate(cluster.nodes[:3]) if index != cluster.place]

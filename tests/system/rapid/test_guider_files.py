@@ -10,8 +10,8 @@ from rapid.job_queue.models import EventKind
 from rapid.stores.products.store import open_products
 from rapid.stores.results.models import DetectorResult
 from tests.support.guider import make_guider_raw, make_stamps
+from tests.support.system.roles import Roles
 from tests.support.waiting import TIMEOUT_S
-from tests.system.rapid.conftest import Roles
 
 CAMERA = "LSSTCam"
 N_STAMPS = 12
@@ -24,9 +24,9 @@ SETTINGS = {"camera": CAMERA, "gather_timeout_s": 600, "regather_timeout_s": 900
 @pytest.fixture
 def guiders(roles: Roles) -> Roles:
     """Roles of a camera that has guiders."""
-    roles.board.close()
-    roles.board = JobQueue(roles.valkey.url, CAMERA)
-    roles.board.load()
+    roles.job_queue.close()
+    roles.job_queue = JobQueue(roles.valkey.url, CAMERA)
+    roles.job_queue.load_lua_functions()
     return roles
 
 

@@ -9,8 +9,8 @@ import pytest
 from astropy.io import fits
 
 from rapid.stores.results.store import open_results
-from tests.integration.rapid.head.calibs.small_night import DAY, RESPONSE, SKY_E, SmallNight
 from tests.support.fork_server import RAPID, ForkedProcess, run_rapid
+from tests.support.head.small_night import DAY, RESPONSE, SKY_E, SmallNight
 from tests.support.waiting import wait_until
 
 

@@ -33,7 +33,7 @@ def start_without_one_raw(roles) -> None:
     def has_final_summary() -> bool:
         summary = roles.results.latest_summary("SmallCam9", EXPOSURE)
         is_final = summary is not None and summary.n_finished == 2 and not summary.verdict.is_provisional
-        return is_final and roles.board.state(KEY).version == summary.version
+        return is_final and roles.job_queue.state(KEY).version == summary.version
 
     wait_until(has_final_summary)
 
@@ -42,13 +42,13 @@ def trim(roles) -> None:
     for number in range(1, N_RECENT_BATCHES + 1):
         key = KEY.model_copy(update={"exposure_id": EXPOSURE + number})
         fields = {"camera": "SmallCam9", "image_type": "science", "expected": {90}, "deadline_ms": BATCH_TTL_MS}
-        roles.board.post(BatchSpec(key=key, **fields))
-    assert roles.board.state(KEY).metrics == {}
+        roles.job_queue.post(BatchSpec(key=key, **fields))
+    assert roles.job_queue.state(KEY).metrics == {}
 
 
 def expire(roles) -> None:
-    roles.board.advance_clock(2 * BATCH_TTL_MS)
-    wait_until(lambda: roles.board.tick() != 0 and not roles.board.has_batch(KEY))
+    roles.job_queue.advance_clock(2 * BATCH_TTL_MS)
+    wait_until(lambda: roles.job_queue.tick() != 0 and not roles.job_queue.has_batch(KEY))
 
 
 @pytest.mark.parametrize("age", [trim, expire])

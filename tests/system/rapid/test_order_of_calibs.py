@@ -11,8 +11,8 @@ import httpx
 import pytest
 
 from rapid.stores.results.store import open_results
-from tests.integration.rapid.head.calibs.small_night import DAY, RESPONSE, SHAPE, SmallNight, X, make_response
 from tests.support.fork_server import RAPID, ForkedProcess, run_rapid
+from tests.support.head.small_night import DAY, RESPONSE, SHAPE, SmallNight, X, make_response
 from tests.support.waiting import wait_until
 
 CLEANED = make_response((90, 150))

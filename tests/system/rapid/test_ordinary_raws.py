@@ -40,7 +40,7 @@ class RunningHead:
         self.data = folder / "data"
         self.results = open_results(str(self.data / "results.sqlite"))
         self.worker = JobQueue(valkey.url, "LSSTCam")
-        self.board = redis.Redis.from_url(valkey.url, decode_responses=True)
+        self.job_queue = redis.Redis.from_url(valkey.url, decode_responses=True)
         variables = {
             "CAMERA": "LSSTCam",
             "REDIS_URL": valkey.url,
@@ -67,7 +67,7 @@ class RunningHead:
 
     def posted(self, seq_num: int) -> str | None:
         """Return where workers find the raw of an exposure."""
-        return self.board.hget(f"rapid:{{LSSTCam}}:raws:prompt.20261120{seq_num:05d}.quicklook", "94")
+        return self.job_queue.hget(f"rapid:{{LSSTCam}}:raws:prompt.20261120{seq_num:05d}.quicklook", "94")
 
     def put(self, seq_num: int, **changes: object) -> Path:
         return put(self.raws, seq_num, **changes)

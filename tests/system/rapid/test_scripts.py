@@ -12,8 +12,8 @@ import redis
 from payloads.verdict.verdict import Verdict
 from rapid.client import RapidClient
 from rapid.system.running_system import read_running_settings
-from tests.system.docs.newcomer import Newcomer
-from tests.system.docs.pages import ROOT, read_blocks
+from tests.support.manual.newcomer import Newcomer
+from tests.support.manual.pages import ROOT, read_blocks
 
 pytestmark = [pytest.mark.slow("starts the whole system"), pytest.mark.timeout(1200)]
 

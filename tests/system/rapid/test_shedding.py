@@ -3,23 +3,23 @@
 import contextlib
 from collections.abc import Iterator
 
-from rapid.board.control.store import ControlStore
+from rapid.coordination.control.store import ControlStore
 from rapid.definitions.pipeline.store import default_pipeline_registry
 from rapid.job_queue.client import JobQueue
 from rapid.job_queue.models import EventKind
 from rapid.stores.results.models import DetectorState
 from rapid.system.camera import load_and_register_camera
 from tests.support.night import make_plan, take_all
+from tests.support.system.small_installation import start_roles
 from tests.support.waiting import wait_until
-from tests.system.rapid.test_small_installation import start_roles
 
 SCIENCE = [{"kind": "science", "n": 1, "physical_filter": "r_57"}]
 
 
 @contextlib.contextmanager
 def open_control(roles) -> Iterator[ControlStore]:
-    with JobQueue(roles.valkey.url, "SmallCam9") as board:
-        yield ControlStore(board.connection, load_and_register_camera("SmallCam9"), default_pipeline_registry())
+    with JobQueue(roles.valkey.url, "SmallCam9") as job_queue:
+        yield ControlStore(job_queue.connection, load_and_register_camera("SmallCam9"), default_pipeline_registry())
 
 
 def test_an_exposure_that_would_be_late_is_shed_and_its_gaps_are_filled_later(roles):
@@ -44,7 +44,7 @@ def test_an_exposure_that_would_be_late_is_shed_and_its_gaps_are_filled_later(ro
 
 def count_jobs(roles) -> tuple[int, int]:
     """Return the numbers of current and backlog jobs in the science queue."""
-    queues = [queue for queue in roles.board.status().queues if queue.pool == "science"]
+    queues = [queue for queue in roles.job_queue.status().queues if queue.pool == "science"]
     return sum(queue.current for queue in queues), sum(queue.backlog for queue in queues)
 
 

@@ -11,16 +11,10 @@ import redis
 from rapid.job_queue.models import EventKind
 from rapid.stores.results.models import DetectorState
 from tests.support.night import make_plan, take_all
+from tests.support.system.small_installation import start_roles
 from tests.support.waiting import TIMEOUT_S, wait_until
 
 SCIENCE = [{"kind": "science", "n": 1, "physical_filter": "r_57"}]
-
-
-def start_roles(roles, *, workers: int = 1, **head_settings) -> None:
-    roles.start("head", "head", **head_settings)
-    roles.start("gather", "gather")
-    for n in range(workers):
-        roles.start("worker", f"worker-{n}")
 
 
 def test_raws_in_a_directory_become_a_complete_summary(roles):
@@ -62,10 +56,10 @@ def test_a_frozen_workers_late_completion_does_not_count(roles):
         wait_until(lambda: all("\tT (stopped)" in (thread / "status").read_text() for thread in threads.iterdir()))
     roles.start("worker", "worker-1")
     assert roles.wait_for_summary(exposure_id).data["is_complete"]
-    before = roles.board.status().counters
+    before = roles.job_queue.status().counters
     os.killpg(frozen.pid, signal.SIGCONT)
     roles.stop("worker-0")
-    status = roles.board.status()
+    status = roles.job_queue.status()
     assert status.counters["finished"] == before["finished"] == 9
     assert status.counters["leases_lost"] >= 1
 
@@ -76,11 +70,11 @@ def test_a_standby_head_takes_over_and_nothing_is_lost(roles):
     first, second = make_plan(SCIENCE), make_plan(SCIENCE, first_seq_num=2)
     (first_id,) = take_all(first, roles.raws)
     roles.wait_for_summary(first_id)
-    leader = roles.board.status().leader
+    leader = roles.job_queue.status().leader
     roles.kill(leader)
     (second_id,) = take_all(second, roles.raws)
     assert roles.wait_for_summary(second_id).data["is_complete"]
-    assert roles.board.status().leader not in {leader, ""}
+    assert roles.job_queue.status().leader not in {leader, ""}
 
 
 def test_a_flushed_redis_is_rebuilt_and_finished_work_is_not_redone(roles):

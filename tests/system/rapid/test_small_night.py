@@ -31,13 +31,13 @@ def test_calibs_of_the_afternoon_are_applied_at_night(tmp_path, monkeypatch):
     supervisor.start()
     try:
         assert supervisor.display_url.startswith("http://127.0.0.1:")
-        with JobQueue(supervisor.redis_url, "SmallCam9") as board:
+        with JobQueue(supervisor.redis_url, "SmallCam9") as job_queue:
             summaries: set[str] = set()
             last = "0"
 
             def read_summaries() -> set[str]:
                 nonlocal last
-                for event in board.events(last, timeout_s=1.0):
+                for event in job_queue.events(last, timeout_s=1.0):
                     last = event.event_id
                     if event.kind is EventKind.SUMMARY_READY and event.data["is_complete"]:
                         summaries.add(str(event.batch_id))

@@ -6,20 +6,19 @@ import subprocess
 from collections.abc import Iterator
 from pathlib import Path
 
-import psycopg
 import pytest
 import redis
 
 from rapid.base.runtime.plugins import list_entry_points
-from tests.integration.rapid.publish.alerts.services import serve_web
-from tests.support.postgres import frozen, serve_postgres
+from tests.support.alerts.services import serve_web
+from tests.support.postgres import serve_postgres
 from tests.support.running_night import RunningNight, read_status, running_night
 from tests.support.silent_disk import mounted, suspended
 from tests.support.site_plugins import install_site_package
+from tests.support.system.stoppages import STOPPAGE_RULES, failing_postgresql, with_file
 
 pytestmark = [pytest.mark.slow("an alert follows a stoppage after a minute"), pytest.mark.timeout(900)]
 
-STOPPAGE_RULES = {"system_down", "stopped_work", "stuck_jobs", "no_gather", "no_worker", "failing_service"}
 CAMERA_RULES = {"no_image", "missing_exposure", "absent_detectors"}
 
 
@@ -93,13 +92,6 @@ def failing_disk(mount: Path, fault: str) -> Iterator[None]:
 
 
 @contextlib.contextmanager
-def with_file(path: Path, text: str) -> Iterator[None]:
-    path.write_text(text)
-    yield
-    path.unlink()
-
-
-@contextlib.contextmanager
 def moved_raws(night: RunningNight) -> Iterator[None]:
     """The camera goes on writing, but the head's folder is gone."""
     watched = night.raws
@@ -124,26 +116,6 @@ def failing_redis(night: RunningNight, fault: str) -> Iterator[None]:
             client.client_kill_filter(_type="normal")
         yield
         client.config_set(name, before)
-
-
-@contextlib.contextmanager
-def failing_postgresql(url: str, fault: str) -> Iterator[None]:
-    if fault == "hangs":
-        with frozen(url):
-            yield
-        return
-    # Sessions that were opened meanwhile stay read-only, like those with a former primary.
-    begin, end = {
-        "refuses": ("ALTER ROLE rapid NOLOGIN", "ALTER ROLE rapid LOGIN"),
-        "read_only": ("ALTER ROLE rapid SET default_transaction_read_only = on", "ALTER ROLE rapid RESET ALL"),
-    }[fault]
-    with psycopg.connect(url, autocommit=True) as connection:
-        connection.execute(begin)
-        connection.execute(
-            "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE usename = 'rapid' AND pid <> pg_backend_pid()"
-        )
-        yield
-        connection.execute(end)
 
 
 ROWS = [

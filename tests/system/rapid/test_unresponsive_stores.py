@@ -38,14 +38,14 @@ def test_a_locked_sqlite_file_and_a_frozen_redis_are_named(tmp_path, monkeypatch
             exposure_id = night.take(2)
             night.wait_until_reported("results store")
         night.wait_for_summary(exposure_id)
-        board = psutil.Process(night.roles.processes()["valkey"])
-        board.suspend()
+        job_queue = psutil.Process(night.roles.processes()["valkey"])
+        job_queue.suspend()
         try:
             exposure_id = night.take(3)
             night.wait_until_reported("board", in_status="Redis")
             assert night.get("readyz").status_code == 503
         finally:
-            board.resume()
+            job_queue.resume()
         night.wait_for_summary(exposure_id)
 
 

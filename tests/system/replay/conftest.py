@@ -6,9 +6,6 @@ import pytest
 
 from rapid.system.camera import load_and_register_camera
 from replay.pytest_plugin import CAMERA, CAMERA_YAML
-from replay.recording.models import Recording
-from replay.simulated.plan import make_plan
-from replay.simulated.recording_of_plan import recording_of_plan
 from tests.support.light import use_light_pipelines
 
 
@@ -21,14 +18,6 @@ def mini_camera(tmp_path_factory: pytest.TempPathFactory):
         use_light_pipelines(folder / "pipelines", environment)
         (folder / f"{CAMERA}.yaml").write_text(CAMERA_YAML)
         yield load_and_register_camera(str(folder / f"{CAMERA}.yaml"))
-
-
-def make_night(blocks: list[dict], *, extra=(), **plan_fields: object) -> Recording:
-    """Return a recording of a mini night."""
-    plan = make_plan(
-        {"camera": CAMERA, "day_obs": 20261120, "seed": 5, "stars_per_detector": 10, "blocks": blocks} | plan_fields
-    )
-    return recording_of_plan(plan, title="a mini night", extra=extra).with_manifest(camera_yaml=CAMERA_YAML)
 
 
 @pytest.fixture(scope="module")

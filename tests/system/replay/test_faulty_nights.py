@@ -11,8 +11,8 @@ from rapid.stores.results.store import open_results
 from replay.playing.faults import Await, ClockSkew, FullDisk, PayloadFault, S3Outage, Slow, fault_event
 from replay.playing.system import SystemOptions, replay_night
 from replay.recording.events import ControlEvent, FaultEvent
+from tests.support.replays.nights import make_night
 from tests.support.s3 import serve_s3
-from tests.system.replay.conftest import make_night
 
 pytestmark = [pytest.mark.slow("a night that waits for each of its faults"), pytest.mark.timeout(600)]
 

@@ -11,9 +11,9 @@ from rapid.base.runtime.threads import start_in_thread
 from replay.playing.system import SystemOptions, replay_night
 from replay.pytest_plugin import play_night
 from replay.stalls import StalledError
+from tests.support.replays.nights import make_night
+from tests.support.replays.recorded_publisher import install_plugin
 from tests.support.waiting import wait_until
-from tests.system.replay.conftest import make_night
-from tests.system.replay.test_recorded_publisher import install_plugin
 
 pytestmark = [pytest.mark.usefixtures("mini_camera"), pytest.mark.slow("waits for a stall")]
 

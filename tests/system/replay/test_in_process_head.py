@@ -5,7 +5,7 @@ import pytest
 from rapid.errors import StoreError
 from rapid.job_queue.valkey import free_port
 from replay.playing.system import SystemOptions, replay_night
-from tests.system.replay.conftest import make_night
+from tests.support.replays.nights import make_night
 
 BIAS = [{"kind": "bias", "n": 1}]
 

@@ -18,7 +18,7 @@ from rapid.stores.results.store import open_results
 from rapid.system.camera import load_and_register_camera
 from rapid.worker.run import PipelineRunner, RawInput
 from replay.checking.compare import compare_recordings
-from replay.checking.findings import FindingKind
+from replay.checking.findings import CheckFindingKind
 from replay.cli import replay_app
 from replay.playing.system import SystemOptions, replay_night
 from replay.pytest_plugin import CAMERA_YAML, play_night
@@ -28,7 +28,7 @@ from replay.recording.incident_subject import parse_subject
 from replay.recording.models import PixelKind
 from replay.recording.regenerate import RawRegenerator
 from tests.support.light import PIPELINES
-from tests.system.replay.conftest import make_night
+from tests.support.replays.nights import make_night
 
 pytestmark = pytest.mark.slow("plays a failing night and its incidents through real processes")
 
@@ -233,7 +233,7 @@ def test_a_failed_job_of_an_afterburner_or_a_request_fails_again(night_with_requ
     report = compare_recordings(incident, replayed)
     assert report.is_good, report.findings
     fixed = replayed.with_manifest(incident=replayed.manifest.incident.model_copy(update={"errors": []}).model_dump())
-    assert [finding.kind for finding in compare_recordings(incident, fixed).findings] == [FindingKind.FAILURE]
+    assert [finding.kind for finding in compare_recordings(incident, fixed).findings] == [CheckFindingKind.FAILURE]
 
 
 @pytest.mark.parametrize(

@@ -8,13 +8,10 @@ import pytest
 
 from tests.support.fork_server import run_module
 from tests.support.paths import ROOT
+from tests.support.replays.pytest_plugin import QUIET
 
 pytest_plugins = ["pytester"]
 
-QUIET = tuple(
-    f"-p{name}" for name in ("no:cacheprovider", "no:asyncio", "no:schemathesis", "no:zarr", "replay.pytest_plugin")
-)
-"""Options that disable unrelated plugins and load the one under test."""
 
 SKY = """
 from typing import ClassVar
@@ -76,8 +73,11 @@ def assert_one_test_passes(folder: Path) -> None:
     assert "1 passed" in result.stdout
 
 
-def test_the_test_of_the_tutorial_passes_as_it_stands(pytester):
+def test_the_test_of_the_tutorial_passes_as_it_stands(pytester, monkeypatch):
     tutorial = (ROOT / "docs/tutorials/write_a_payload.md").read_text(encoding="utf-8")
+    metrics = pytester.mkdir("metrics")
+    (metrics / "site.yaml").write_text(tutorial.split("metrics/site.yaml <<END\n")[1].split("END")[0], encoding="utf-8")
+    monkeypatch.setenv("RAPID_METRICS_PATH", str(metrics))
     pytester.makefile(".yaml", requirements=tutorial.split("requirements.yaml <<END\n")[1].split("END")[0])
     pytester.makepyfile(
         skyquicklook=read_code_block("tutorials/write_a_payload.md", "# skyquicklook.py"),

@@ -2,7 +2,6 @@
 
 import contextlib
 import json
-import os
 import socket
 from datetime import UTC, datetime
 from pathlib import Path
@@ -20,25 +19,13 @@ from replay.checking.tolerances import Tolerances
 from replay.recording.models import Recording
 from replay.recording.outputs.night import OutputsTask, publish_stored_night
 from replay.stalls import StalledError
-from tests.integration.rapid.publish.test_active_optics import make_report
+from tests.support.publish.active_optics import make_report
 from tests.support.records import make_result, make_summary
-from tests.unit.replay.test_outputs import list_differences, make_night
+from tests.support.replays.outputs import list_differences, make_night
+from tests.support.replays.recorded_publisher import install_plugin
 
 BAD = Verdict(judgement="bad", reason="Defocus.", advice="Move the camera hexapod by −118 µm.")
 GOOD = Verdict(judgement="good")
-
-PLUGIN = """
-import json, os, pathlib
-from rapid.publish.delivery import ResultsDestination
-
-class Logbook(ResultsDestination):
-    def payload(self, summary, results):
-        {statement}
-        return json.dumps(dict(grade=summary.verdict.word)).encode()
-
-    def send(self, parcel, data):
-        pathlib.Path(__file__).with_name("sent").touch()
-"""
 
 
 def record(folder: Path, first: Verdict = BAD, **changes) -> Recording:
@@ -54,14 +41,6 @@ def record(folder: Path, first: Verdict = BAD, **changes) -> Recording:
         outputs = publish_stored_night(OutputsTask(summaries=summaries), settings=settings)
         assert DeliveryLedger(results.engine).list_destinations() == []
     return make_night(outputs)
-
-
-def install_plugin(folder: Path, monkeypatch, statement: str = "pass") -> None:
-    (folder / "logbook.py").write_text(PLUGIN.format(statement=statement))
-    (folder / "logbook-1.dist-info").mkdir()
-    (folder / "logbook-1.dist-info/METADATA").write_text("Name: logbook\nVersion: 1\n")
-    (folder / "logbook-1.dist-info/entry_points.txt").write_text("[rapid.destinations]\nlog = logbook:Logbook\n")
-    monkeypatch.setenv("PYTHONPATH", str(folder), prepend=os.pathsep)
 
 
 @pytest.fixture(scope="module")

@@ -16,8 +16,8 @@ from replay.playing.system import replay_night
 from replay.pytest_plugin import play_night
 from replay.recording.file_finder import FileFinder
 from replay.recording.files import read_recording
-from tests.compatibility.installation import TOKEN, open_installation
 from tests.support.fork_server import ForkedProcess, run_rapid
+from tests.support.installation import TOKEN, open_installation
 from tests.support.small_cameras import make_sky
 from tests.support.waiting import TIMEOUT_S, wait_until
 

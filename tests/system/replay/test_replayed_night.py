@@ -13,12 +13,12 @@ from rapid.stores.results.store import open_results
 from replay.checking.compare import compare_recordings
 from replay.checking.tolerances import Tolerances
 from replay.playing.system import SystemOptions, replay_night
-from replay.recording.events import ControlEvent, ExclusionEvent, RawsEvent, RequestEvent, SidecarEvent
+from replay.recording.events import ControlEvent, RawsEvent, RecordedExclusion, RequestEvent, SidecarEvent
 from replay.recording.files import read_recording
 from replay.recording.models import PixelKind
 from replay.recording.recorder import Recorder, read_stored_arrivals, save_recording
 from replay.recording.regenerate import RawRegenerator
-from tests.system.replay.conftest import make_night
+from tests.support.replays.nights import make_night
 
 DAY = 2026112000000
 FIRST, SECOND = DAY + 1, DAY + 2
@@ -35,7 +35,7 @@ def night(mini_camera):
         extra=[
             # No detector is deferred, however fast the night is played.
             ControlEvent(at_s=0.0, change={"shedding": {"enabled": False}}, by="ann", door="cli", reason="no shedding"),
-            ExclusionEvent(
+            RecordedExclusion(
                 at_s=0.0, detector="R22_S22", reason="noisy", author="ann", valid_from=datetime(2026, 11, 1, tzinfo=UTC)
             ),
             ControlEvent(at_s=40.0, change={"timeouts": {"gather_s": 59.0}}, by="bob", door="cli", reason="sooner"),
@@ -116,7 +116,7 @@ def test_the_played_events_are_recorded(night, recorded):
     assert controls[0] == ("ann", {"shedding": {"enabled": False}})
     (request,) = (event for event in recording.events if isinstance(event, RequestEvent))
     assert (request.by, request.ended, request.spec["label"]) == ("ann", "done", "again")
-    (exclusion,) = (event for event in recording.events if isinstance(event, ExclusionEvent))
+    (exclusion,) = (event for event in recording.events if isinstance(event, RecordedExclusion))
     assert (exclusion.detector, exclusion.reason, exclusion.author) == ("R22_S22", "noisy", "ann")
 
 

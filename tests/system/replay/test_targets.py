@@ -16,9 +16,9 @@ from replay.playing.clock import NightClock
 from replay.playing.direct_source import DirectSource, HeadThread
 from replay.playing.player import Player
 from replay.playing.targets import BucketTarget
+from tests.support.replays.nights import make_night
 from tests.support.s3 import serve_s3
 from tests.support.waiting import TIMEOUT_S
-from tests.system.replay.conftest import make_night
 
 BIAS = [{"kind": "bias", "n": 2}]
 
@@ -102,12 +102,12 @@ async def test_the_direct_source_yields_each_raw_once_and_quarantines_invalid_on
 
 def test_a_head_that_cannot_start_says_why():
     async def fail(_stop):
-        raise StoreError("no board")
+        raise StoreError("no job queue")
 
     head = HeadThread(fail)
     head.__enter__()
     head.__exit__()
-    assert str(head.error) == "no board"
+    assert str(head.error) == "no job queue"
 
 
 def test_a_bucket_proxy_refuses_connections_only_during_an_outage(s3):

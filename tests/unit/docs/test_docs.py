@@ -29,7 +29,7 @@ def test_the_way_of_a_raw_names_functions_that_are_there():
         for name, source_path in re.findall(r"`([\w.]+)`\s+\(`([\w/]+\.(?:py|lua))`\)", step):
             file = next(path for path in (folder / source_path, root / source_path) if path.exists())
             words = name.split(".")
-            if not all(re.search(rf"(def|class|function\(') ?{word}\b", file.read_text()) for word in words):
+            if not all(re.search(rf'(def|class|Register\.\w+\(\s*") ?{word}\b', file.read_text()) for word in words):
                 missing.append(f"{name} in {source_path}")
             named.append(name)
     assert missing == []

@@ -10,7 +10,7 @@ import pytest
 import yaml
 from docs.generate import COMMAND, REFERENCE, SECTIONS, render_page
 from docs.generate.markdown import format_table, format_text
-from docs.generate.python_api import INTERNAL_MEMBERS, PACKAGES, list_public_modules
+from docs.generate.python_api import INTERNAL_MEMBERS, LISTED_MEMBERS, PACKAGES, list_public_modules
 
 import rapid
 from rapid.alerts.site_file import load_alerts
@@ -48,12 +48,10 @@ def list_methods(cls):
     """Yield each public method or property that a class has from this project, with the class that defines it."""
     for base in cls.__mro__:
         if base.__module__.split(".")[0] in PACKAGES:
-            seen = []  # A former name follows the present one.
             annotations = inspect.get_annotations(base)  # In Python 3.14, this can add to the class's attributes.
             for name, member in vars(base).items():
                 is_field = name in annotations or inspect.ismemberdescriptor(member)
-                if hasattr(member, "__get__") and not (is_field or member in seen or name.startswith(("_", "model_"))):
-                    seen.append(member)
+                if hasattr(member, "__get__") and not (is_field or name.startswith(("_", "model_"))):
                     yield base.__name__, name
 
 
@@ -66,7 +64,7 @@ def test_the_python_reference_has_every_public_method():
         for name, cls in members
         if inspect.isclass(cls)
         for owner, method in list_methods(cls)
-        if method not in INTERNAL_MEMBERS
+        if method not in INTERNAL_MEMBERS and owner not in LISTED_MEMBERS and name not in LISTED_MEMBERS
     }
     assert is_described["Request.wait"]
     assert [name for name, is_there in is_described.items() if not is_there] == []

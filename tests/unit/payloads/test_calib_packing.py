@@ -12,7 +12,8 @@ from payloads.calib_packing import pack_calib
 from payloads.calib_pixels import CalibPixels
 from payloads.isr.calib_rows import make_calib_rows, read_calib_row
 from payloads.plugin import CalibPlane
-from rapid.stores.calibs.file import CalibMetadata, read_planes, write_calib
+from rapid.definitions.exposure.fits_header import scan
+from rapid.stores.calibs.file import CalibMetadata, view_calib, write_calib
 
 SHAPE = (300, 410)
 READ_NOISE_E, DARK_TIME_S, FLAT_LEVEL_E = 5.0, 30.0, 40_000.0
@@ -21,6 +22,10 @@ READ_NOISE_E, DARK_TIME_S, FLAT_LEVEL_E = 5.0, 30.0, 40_000.0
 @pytest.fixture(autouse=True)
 def small_biases_may_have_8_bits(monkeypatch):
     monkeypatch.setattr("payloads.calib_packing.MIN_BYTE_BIAS_PIXELS", 0)
+
+
+def read_image(data: bytes) -> np.ndarray:
+    return view_calib(scan(data)).image[:, :]
 
 
 def make_masters(n_inputs: int, hottest_e: float) -> dict[str, tuple[np.ndarray, np.ndarray, np.ndarray]]:
@@ -53,7 +58,7 @@ def test_rounding_adds_less_than_one_percent_of_noise_and_four_calibs_take_at_mo
     files["defects"] = write_calib_bytes("defects", np.eye(*SHAPE, dtype=np.float32))
     assert sum(map(len, files.values())) <= 12 * np.prod(SHAPE)
     truth, exact = ({kind: planes[index] for kind, planes in masters.items()} for index in (0, 1))
-    stored = {kind: read_planes(files[kind])["image"] for kind in masters}
+    stored = {kind: read_image(files[kind]) for kind in masters}
     # The worst case is an exposure without noise of its own, where all the noise comes from the calibs.
     for time_s, sky_e in ((0.0, 0.0), (30.0, 0.0), (3600.0, 0.0), (30.0, 1000.0), (1.0, 100_000.0)):
         raw = truth["bias"] + truth["dark"] * time_s + truth["flat"] * sky_e
@@ -72,7 +77,7 @@ def test_astropy_and_the_kernels_read_the_same_pixels(kind, hottest_e, bitpix):
     counts = np.full(SHAPE, 5)
     image[:20, 100:120] = counts[:20, 100:120] = 0
     data = write_calib_bytes(kind, image, variance, counts)
-    pixels = read_planes(data)["image"]
+    pixels = read_image(data)
     with fits.open(io.BytesIO(data)) as hdus:
         hdus.verify("exception")
         assert hdus[0].header["BITPIX"] == bitpix
@@ -96,7 +101,7 @@ def test_a_file_of_defects_also_has_one_bit_for_each_pixel():
 
 def test_a_calib_of_unknown_noise_is_stored_exactly():
     _, image, _ = make_masters(5, 100.0)["flat"]
-    np.testing.assert_array_equal(read_planes(write_calib_bytes("flat", image))["image"], image)
+    np.testing.assert_array_equal(read_image(write_calib_bytes("flat", image)), image)
 
 
 def test_the_quietest_amplifier_limits_the_rounding():

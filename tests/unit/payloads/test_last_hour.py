@@ -3,10 +3,12 @@
 from datetime import datetime, timedelta
 
 from payloads.last_hour import describe_last_hour
-from payloads.verdict.verdict import Judgement, Verdict
+from payloads.verdict.models import Cause, CauseKind, Evidence
+from payloads.verdict.verdict import Judgement, NotMeasured, UnmeasuredCode, Verdict
 from rapid.stores.nightlog.night import Night
 from rapid.stores.results.models import ExposureSummary, GatherReason
 
+EVIDENCE = Evidence(what="blur", value=0.2)
 BEGIN = datetime.fromisoformat("2026-11-21T03:00:37")
 
 
@@ -53,3 +55,21 @@ def test_only_the_hour_up_to_the_newest_exposure_counts():
     assert describe_last_hour(make_night([4.0, 2.0, 2.0], step_min=40)).changes == []
     assert describe_last_hour(make_night([2.0, 2.0], step_min=61)) is None
     assert describe_last_hour(make_night([])) is None
+
+
+def test_an_exposure_is_not_counted_as_good_while_its_ccds_are_awaited():
+    night = make_night([2.0, 2.0, 2.0])
+    pending = NotMeasured(code=UnmeasuredCode.PENDING_DETECTORS, what="CCDs", why="they are late")
+    night.exposures[-1].verdict = Verdict(judgement=Judgement.GOOD, not_measured=(pending,))
+    assert "2 Good, 1 Not graded." in describe_last_hour(night).text
+    assert night.explain_grade(night.exposures[-1]) == "Some of its CCDs are still awaited."
+
+
+def test_the_cause_of_a_bad_exposure_is_named_before_more_frequent_ones():
+    night = make_night([2.0] * 5)
+    kinds = [CauseKind.CLOUDS, CauseKind.CLOUDS, CauseKind.WIND_SHAKE, CauseKind.WIND_SHAKE, CauseKind.FOCUS]
+    for exposure, kind in zip(night.exposures, kinds, strict=True):
+        grade = Judgement.BAD if kind is CauseKind.FOCUS else Judgement.USABLE
+        cause = Cause(kind=kind, variant=next(iter(kind.spec.messages)), text=kind.value, evidence=(EVIDENCE,))
+        exposure.verdict = Verdict(judgement=grade, causes=(cause,))
+    assert f"({night.exposures[-1].verdict.main_cause_title}, " in describe_last_hour(night).text

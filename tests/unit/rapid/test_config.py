@@ -5,7 +5,7 @@ from pathlib import Path
 import pytest
 from pydantic import Field, SecretStr
 
-from rapid.config import FORMER_NAMES, Settings, describe_settings, load_settings, unknown_variables
+from rapid.config import Settings, describe_settings, load_settings, unknown_variables
 from rapid.errors import ConfigurationError
 from rapid.system.settings import RoleSettings
 
@@ -109,38 +109,6 @@ def test_settings_describe_themselves():
 def test_a_misspelt_variable_is_found():
     environment = {"RAPID_CAMREA": "x", "RAPID_CAMERA": "x", "RAPID_TOKEN_FILE": "x", "RAPID_CONFIG": "x", "HOME": "/"}
     assert unknown_variables(ExampleSettings, environment=environment) == ["RAPID_CAMREA"]
-
-
-@pytest.mark.parametrize(("former", "standard"), FORMER_NAMES.items())
-@pytest.mark.parametrize("source", ["argument", "environment", "secret file", "YAML file", "constructor"])
-def test_a_former_name_sets_the_renamed_setting(former, standard, source, tmp_path, monkeypatch):
-    file = tmp_path / "value"
-    file.write_text(f"{former}: 77" if source == "YAML file" else "77")
-    variables = {
-        "environment": {f"RAPID_{former.upper()}": "77"},
-        "secret file": {f"RAPID_{former.upper()}_FILE": str(file)},
-        "YAML file": {"RAPID_CONFIG": str(file)},
-    }.get(source, {})
-    for name, value in variables.items():
-        monkeypatch.setenv(name, value)
-    if source == "constructor":
-        settings = RoleSettings(**{former: 77})
-    else:
-        settings = load_settings(RoleSettings, {former: 77} if source == "argument" else {})
-    assert getattr(settings, standard) == 77
-    assert unknown_variables(RoleSettings, environment=variables) == []
-    assert former not in RoleSettings.model_fields
-
-
-def test_former_and_standard_names_keep_the_precedence_of_their_sources(tmp_path, monkeypatch):
-    file = tmp_path / "site.yaml"
-    file.write_text("leader_lease_s: 1\nlead_ttl_s: 2")
-    assert load_settings(RoleSettings, file=file).leader_lease_s == 1
-    monkeypatch.setenv("RAPID_LEAD_TTL_S", "3")
-    assert load_settings(RoleSettings, file=file).leader_lease_s == 3
-    monkeypatch.setenv("RAPID_LEADER_LEASE_S", "4")
-    assert load_settings(RoleSettings, file=file).leader_lease_s == 4
-    assert load_settings(RoleSettings, {"lead_ttl_s": 5}, file=file).leader_lease_s == 5
 
 
 def test_an_invalid_value_under_a_former_name_is_reported_with_its_line(tmp_path):

@@ -17,7 +17,7 @@ from rapid.system.importing.files import open_table
 from rapid.system.importing.quantities import ColumnFinder
 from rapid.system.importing.rejected import read_rejected
 from rapid.system.importing.visits import VisitCollector
-from tests.unit.rapid.definitions.exposure.test_xisf_files import DATA, FORMS, make_keyword, make_property, make_xisf
+from tests.support.definitions.xisf_files import DATA, FORMS, make_keyword, make_property, make_xisf
 
 N_MUTATIONS = 100
 PIECES = [*(bytes([byte]) for byte in b"019:,;-+.eE \t\n\"'<>/()[]#\0\xff"), b"", b"9" * 30, b"nan", b"1e999", b"::"]

@@ -2,8 +2,8 @@
 
 import pytest
 
-from rapid.board.next_visit.models import NextVisit
-from rapid.board.next_visit.store import VisitUpdate
+from rapid.coordination.next_visit.models import NextVisit
+from rapid.coordination.next_visit.store import VisitUpdate
 from replay.playing.night_time import NightTime
 from replay.recording.announced_visits import (
     RecordedAnnouncement,

@@ -9,9 +9,9 @@ from typer.testing import CliRunner
 
 from rapid.errors import ConfigurationError
 from replay.checking.compare import compare_recordings
-from replay.checking.findings import FindingKind
+from replay.checking.findings import CheckFindingKind
 from replay.checking.report import render_html, render_text
-from replay.checking.tolerances import Tolerance, Tolerances, load_tolerances
+from replay.checking.tolerances import AllowedDifference, Tolerances, load_tolerances
 from replay.cli import replay_app
 from replay.playing.machine_speed import measure_benchmark_s
 from replay.recording.events import RequestEvent
@@ -108,42 +108,49 @@ def test_a_night_matches_itself(night, replayed):
 
 DIFFERENCES = [
     pytest.param(
-        lambda r: r.summaries.pop(), FindingKind.MISSING_EXPOSURE, "2026112000003", id="an exposure is missing"
+        lambda r: r.summaries.pop(), CheckFindingKind.MISSING_EXPOSURE, "2026112000003", id="an exposure is missing"
     ),
-    pytest.param(add_exposure, FindingKind.EXTRA_EXPOSURE, "2026112000010", id="an exposure is new"),
-    pytest.param(lose_detector, FindingKind.MISSING_DETECTOR, "95", id="a detector is missing"),
-    pytest.param(lambda r: r.results.pop(), FindingKind.MISSING_DETECTOR, "94, 95", id="all detectors are missing"),
+    pytest.param(add_exposure, CheckFindingKind.EXTRA_EXPOSURE, "2026112000010", id="an exposure is new"),
+    pytest.param(lose_detector, CheckFindingKind.MISSING_DETECTOR, "95", id="a detector is missing"),
+    pytest.param(
+        lambda r: r.results.pop(), CheckFindingKind.MISSING_DETECTOR, "94, 95", id="all detectors are missing"
+    ),
     pytest.param(
         lambda r: change_summary(r, is_complete=False, n_finished=1),
-        FindingKind.INCOMPLETE,
+        CheckFindingKind.INCOMPLETE,
         "1 of 2",
         id="a summary is partial",
     ),
     pytest.param(
         lambda r: change_summary(r, not_finished={"failed": (94,)}),
-        FindingKind.STATE,
+        CheckFindingKind.STATE,
         "failed: 94 instead of none",
         id="a state",
     ),
     pytest.param(
         lambda r: change_metric(r, "psf_fwhm_arcsec", (0.8, 0.95)),
-        FindingKind.METRIC,
+        CheckFindingKind.METRIC,
         "0.95 instead of 0.9",
         id="a value",
     ),
     pytest.param(
-        lambda r: change_metric(r, "psf_fwhm_arcsec", (0.8, None)), FindingKind.MISSING_METRIC, "None", id="no value"
+        lambda r: change_metric(r, "psf_fwhm_arcsec", (0.8, None)),
+        CheckFindingKind.MISSING_METRIC,
+        "None",
+        id="no value",
     ),
-    pytest.param(lambda r: change_metric(r, "band", ("r", "i")), FindingKind.METRIC, "'i' instead of 'r'", id="a word"),
+    pytest.param(
+        lambda r: change_metric(r, "band", ("r", "i")), CheckFindingKind.METRIC, "'i' instead of 'r'", id="a word"
+    ),
     pytest.param(
         lambda r: change_summary(r, metrics={}),
-        FindingKind.MISSING_METRIC,
+        CheckFindingKind.MISSING_METRIC,
         "psf_fwhm_arcsec_median",
         id="a summary's value",
     ),
-    pytest.param(slow_down, FindingKind.LATENCY, "the budget is", id="it takes too long"),
-    pytest.param(violate_invariant, FindingKind.INVARIANT, "a raw was lost", id="an invariant is broken"),
-    pytest.param(fail_request, FindingKind.REQUEST, "failed instead of done", id="a request ends otherwise"),
+    pytest.param(slow_down, CheckFindingKind.LATENCY, "the budget is", id="it takes too long"),
+    pytest.param(violate_invariant, CheckFindingKind.INVARIANT, "a raw was lost", id="an invariant is broken"),
+    pytest.param(fail_request, CheckFindingKind.REQUEST, "failed instead of done", id="a request ends otherwise"),
 ]
 
 
@@ -167,14 +174,20 @@ def test_timings_and_tolerated_differences_are_not_findings(night, replayed):
     change_metric(replayed, "psf_fwhm_arcsec", (0.81, 0.9))
     change_metric(replayed, "n_stars", (103, 90))
     tolerances = Tolerances(
-        metrics={"psf_*": Tolerance(rel=0.05), "psf_fwhm*": Tolerance(rel=0.02), "n_stars": Tolerance(abs=3)}
+        metrics={
+            "psf_*": AllowedDifference(rel=0.05),
+            "psf_fwhm*": AllowedDifference(rel=0.02),
+            "n_stars": AllowedDifference(abs=3),
+        }
     )
     assert compare_recordings(night, replayed, tolerances).is_good
     # The longest key that matches counts.
     assert not compare_recordings(
         night,
         replayed,
-        tolerances.model_copy(update={"metrics": {"psf_*": Tolerance(rel=1.0), "psf_fwhm*": Tolerance()}}),
+        tolerances.model_copy(
+            update={"metrics": {"psf_*": AllowedDifference(rel=1.0), "psf_fwhm*": AllowedDifference()}}
+        ),
     ).is_good
 
 
@@ -226,7 +239,7 @@ def test_tolerances_for_unknown_names_are_refused(night, replayed, rules, compla
 
 
 def test_an_unused_metric_tolerance_is_reported(night, replayed):
-    tolerances = Tolerances(metrics={"mine_percent": Tolerance(abs=5), "psf_*": Tolerance(rel=0.1)})
+    tolerances = Tolerances(metrics={"mine_percent": AllowedDifference(abs=5), "psf_*": AllowedDifference(rel=0.1)})
     text = render_text(compare_recordings(night, replayed, tolerances))
     assert "no metric is called mine_percent, as the tolerances say" in text
 
@@ -285,7 +298,7 @@ def test_requests_are_paired_regardless_of_number_format(night):
     assert compare_recordings(night, replayed).is_good
     replayed.events = [replayed.events[0].model_copy(update={"ended": "done"})]
     (finding,) = compare_recordings(night, replayed).findings
-    assert finding.kind is FindingKind.REQUEST
+    assert finding.kind is CheckFindingKind.REQUEST
 
 
 def with_request(recording, *, ticket, ended="done", **metrics):
@@ -306,12 +319,14 @@ def test_request_results_are_compared_across_run_names(night):
     brighter = with_request(night, ticket="7-7", sky_level=(100.0, *(200.0,) * (n_detectors - 1)))
     findings = compare_recordings(before, brighter).findings
     assert {(finding.kind, finding.where.partition(" detector")[0]) for finding in findings} == {
-        (FindingKind.METRIC, f"{FIRST_EXPOSURE} quicklook of request 1-1")
+        (CheckFindingKind.METRIC, f"{FIRST_EXPOSURE} quicklook of request 1-1")
     }
     assert len(findings) == n_detectors - 1
     nothing = with_request(night, ticket="7-7", sky_level=(100.0,) * n_detectors)
     nothing.results.pop()
-    assert {finding.kind for finding in compare_recordings(before, nothing).findings} == {FindingKind.MISSING_DETECTOR}
+    assert {finding.kind for finding in compare_recordings(before, nothing).findings} == {
+        CheckFindingKind.MISSING_DETECTOR
+    }
 
 
 def test_the_progress_of_a_cancelled_request_is_not_compared(night):
@@ -323,7 +338,7 @@ def test_the_progress_of_a_cancelled_request_is_not_compared(night):
 
 def test_metrics_of_inexact_pixels_are_compared_only_with_explicit_tolerances(night, replayed):
     change_metric(replayed, "psf_fwhm_arcsec", (2.0, 2.0))
-    assert FindingKind.METRIC in {finding.kind for finding in compare_recordings(night, replayed).findings}
+    assert CheckFindingKind.METRIC in {finding.kind for finding in compare_recordings(night, replayed).findings}
     inexact = night.with_manifest(is_exact=False)
     report = compare_recordings(inexact, replayed)
     assert report.is_good, report.findings

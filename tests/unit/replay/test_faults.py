@@ -241,17 +241,3 @@ def test_a_fault_that_cannot_happen_is_refused(night, at_s, fields, complaint):
 def test_waiting_for_an_exposure_that_does_not_come_is_refused(night):
     with pytest.raises(ConfigurationError, match=r"await: exposure.*2026112000009"):
         check_exposures(with_faults(night, [fault_event(1.0, Await(exposure=2026112000009))]))
-
-
-@pytest.mark.parametrize(
-    ("fault", "standard", "former", "value"),
-    [
-        ({"kind": "truncate"}, "replaced_after_s", "mended_after_s", 5.0),
-        ({"kind": "freeze", "target": "worker-0", "for_s": 9.0}, "until_reassigned", "given_away", True),
-        ({"kind": "payload"}, "behaviour", "does", "hang"),
-    ],
-)
-def test_a_former_key_is_accepted_and_is_the_one_that_recordings_store(fault, standard, former, value):
-    parsed = parse_fault(fault | {standard: value})
-    assert parse_fault(fault | {former: value}) == parsed
-    assert fault_event(0.0, parsed).fault == fault | {former: value}

@@ -9,18 +9,18 @@ from hypothesis import strategies as st
 
 from rapid.errors import ConfigurationError
 from replay.simulated.fits_writer import header
-from replay.simulated.headers import NightHeaders, RawMetadata
+from replay.simulated.headers import NightHeaders, SimulatedHeader
 
 DETECTORS = ("R22_S11", "R22_S12")
 
 
-def make_metadata(exposure: int, detector: str, **extra_cards: object) -> RawMetadata:
+def make_metadata(exposure: int, detector: str, **extra_cards: object) -> SimulatedHeader:
     obs_id = f"MC_O_20261120_{exposure:06d}"
     values = {"INSTRUME": "LSSTCam", "OBSID": obs_id, "FILENAME": f"{obs_id}_{detector}.fits", "CCDSLOT": detector[4:]}
-    return RawMetadata(exposure, obs_id, detector, values | extra_cards)
+    return SimulatedHeader(exposure, obs_id, detector, values | extra_cards)
 
 
-def night() -> list[RawMetadata]:
+def night() -> list[SimulatedHeader]:
     return [
         make_metadata(exposure, detector, EXPTIME=30.0 * exposure, TEMP=exposure + index / 10, SERIAL=f"E2V-{index}")
         for exposure in (1, 2)
@@ -64,7 +64,7 @@ names = st.sampled_from(["A", "FILTER", "LONGNAME", "HIER KEY", "DATE-OBS", "low
 @given(st.lists(st.dictionaries(names, values, max_size=6), min_size=1, max_size=6))
 def test_any_header_survives_a_round_trip(cards):
     raws = [
-        RawMetadata(1 + index // 2, "MC_O_1", DETECTORS[index % 2], card_values)
+        SimulatedHeader(1 + index // 2, "MC_O_1", DETECTORS[index % 2], card_values)
         for index, card_values in enumerate(cards)
     ]
     headers = NightHeaders.from_raws(raws)

@@ -1,30 +1,15 @@
 """What leaves the system is compared without a list of its fields."""
 
 import math
-from datetime import UTC, datetime
 
 import pytest
 
 from replay.checking.compare import compare_recordings
-from replay.checking.compare_outputs import compare_outputs
 from replay.checking.report import render_text
 from replay.checking.sentences import contradicts
-from replay.checking.tolerances import Tolerances
 from replay.recording.events import ControlEvent, RawsEvent
-from replay.recording.models import Manifest, NightOutcome, RecordedSummary, Recording
 from replay.recording.outputs.tables import make_table
-
-
-def make_night(outputs, **summary_fields) -> Recording:
-    manifest = Manifest(camera="LSSTCam", began_at=datetime(2026, 11, 21, tzinfo=UTC), duration_s=60)
-    summary = RecordedSummary(
-        exposure=1, pipeline="one", n_finished=1, n_expected=1, is_complete=True, **summary_fields
-    )
-    return Recording(manifest, [], summaries=[summary], outcome=NightOutcome(), outputs=outputs)
-
-
-def list_differences(then: Recording, now: Recording) -> list[str]:
-    return [f"{finding.where}: {finding.message}" for finding in compare_outputs(then, now, Tolerances())]
+from tests.support.replays.outputs import list_differences, make_night
 
 
 @pytest.mark.parametrize(

@@ -5,7 +5,7 @@ import threading
 
 import pytest
 
-from rapid.board.requests.models import RequestSpec
+from rapid.coordination.requests.models import RequestSpec
 from rapid.errors import StoreError
 from replay.playing.clock import NightClock
 from replay.playing.player import Player

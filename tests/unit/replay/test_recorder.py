@@ -5,7 +5,7 @@ from datetime import UTC, datetime
 
 import pytest
 
-from rapid.board.control.models import ControlState
+from rapid.coordination.control.models import ControlState
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.exposure.models import ExposureInfo, ImageType
 from rapid.errors import ConfigurationError
@@ -57,8 +57,8 @@ def make_recorded_raw(number: int, at_s: float) -> RecordedRaw:
 
 
 def make_event(real_s: float, to_queue_time_s: float) -> Event:
-    real_ms, board_ms = round((EPOCH_S + real_s) * 1000), round((EPOCH_S + to_queue_time_s) * 1000)
-    return Event(event_id=f"{real_ms}-0", kind=EventKind.JOB_FINISHED, at_ms=board_ms)
+    real_ms, server_ms = round((EPOCH_S + real_s) * 1000), round((EPOCH_S + to_queue_time_s) * 1000)
+    return Event(event_id=f"{real_ms}-0", kind=EventKind.JOB_FINISHED, at_ms=server_ms)
 
 
 def make_summary(

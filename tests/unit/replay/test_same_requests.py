@@ -2,7 +2,7 @@
 
 import pytest
 
-from rapid.board.requests.models import RequestRecord, RequestSpec, RequestState
+from rapid.coordination.requests.models import RequestRecord, RequestSpec, RequestState
 from rapid.errors import ConfigurationError
 from replay.checking.same_requests import comparable_runs, narrow_request, pair_requests
 from replay.recording.events import RequestEvent

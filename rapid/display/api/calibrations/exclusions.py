@@ -5,7 +5,6 @@ either by their ids or by a rule on their metrics.
 """
 
 import asyncio
-from datetime import UTC, datetime
 from itertools import islice
 from typing import Annotated, Any
 
@@ -14,7 +13,8 @@ from pydantic import BaseModel, Field, computed_field
 
 from payloads.expressions import MAX_EXPRESSION_LENGTH
 from rapid.base.http.access import Author
-from rapid.board.campaign.named_exposures import ExposureLookup, read_exposures
+from rapid.base.runtime.clock import utc_now
+from rapid.coordination.campaign.named_exposures import ExposureLookup, read_exposures
 from rapid.definitions.exposure.identifier_fields import AS_DAY, AS_EXPOSURE
 from rapid.definitions.exposure.ids import MAX_EXPOSURE_ID
 from rapid.display.api.query_checks import check_exposures
@@ -166,7 +166,7 @@ def calib_build_exclusion_routes(reader: EventReader, known_exposures: ExposureL
                     targets=targets,
                     reason=request.reason,
                     author=user.name,
-                    now=datetime.now(UTC),
+                    now=utc_now(),
                 )
             )
         except ExclusionError as error:
@@ -183,7 +183,7 @@ def calib_build_exclusion_routes(reader: EventReader, known_exposures: ExposureL
     ) -> ExcludedExposure:
         """Undo an exclusion. It stays in the history, with the user who undid it."""
         undone_exclusion = await asyncio.to_thread(
-            bad_exposure_store.undo, camera.name, number, by=user.name, now=datetime.now(UTC), reason=reason
+            bad_exposure_store.undo, camera.name, number, by=user.name, now=utc_now(), reason=reason
         )
         await announce_change("exposures included", [undone_exclusion.name])
         return undone_exclusion
@@ -228,7 +228,7 @@ def calib_build_exclusion_routes(reader: EventReader, known_exposures: ExposureL
                 author=user.name,
                 first_day=request.first_day,
                 last_day=request.last_day,
-                now=datetime.now(UTC),
+                now=utc_now(),
             )
         except ExclusionError as error:
             field = "expression" if error.field == "rule" else error.field
@@ -246,7 +246,7 @@ def calib_build_exclusion_routes(reader: EventReader, known_exposures: ExposureL
     ) -> ExclusionRule:
         """End a rule. It stays in the history."""
         ended_rule = await asyncio.to_thread(
-            rule_store.end, camera.name, number, by=user.name, now=datetime.now(UTC), reason=reason, undo=undo
+            rule_store.end, camera.name, number, by=user.name, now=utc_now(), reason=reason, undo=undo
         )
         await announce_change("rule ended", [str(number)])
         return ended_rule

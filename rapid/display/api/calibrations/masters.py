@@ -3,15 +3,15 @@
 import asyncio
 from datetime import datetime
 from functools import partial
-from typing import Annotated
+from typing import Annotated, Literal
 
 from fastapi import APIRouter, Path, Query, Response
 from pydantic import Field
 
 from payloads.verification.layout import as_json, as_yaml
 from rapid.base.http.access import Author
-from rapid.board.requests.calib_actions import ACTION_BY_STATE, CalibStatus
-from rapid.board.requests.calibs import CalibRefusedError, act_on_calibs, read_verification, verify_calibs
+from rapid.coordination.requests.calib_actions import ACTION_BY_STATE, CalibStatus
+from rapid.coordination.requests.calibs import CalibRefusedError, act_on_calibs, read_verification, verify_calibs
 from rapid.definitions.exposure.identifier_fields import AS_DETECTOR
 from rapid.definitions.exposure.ids import MAX_EXPOSURE_ID
 from rapid.display.api.query_checks import check_detector, check_filter, check_kind
@@ -33,7 +33,7 @@ class CalibView(CalibRecord):
 class CalibStateRequest(NoExtraFieldsModel):
     """The new state of a calib."""
 
-    state: CalibState = Field(description="certified, rejected or withdrawn.")
+    state: Literal["certified", "rejected", "withdrawn"] = Field(description="The new state.")
     reason: str = Field(
         default="",
         max_length=1000,
@@ -99,14 +99,14 @@ def calib_routes(reader: EventReader) -> APIRouter:
     @router.post("/api/calibs/{calib_id}/state", summary="Certify, reject or withdraw")
     async def set_state(calib_id: CalibId, body: CalibStateRequest, user: Author) -> CalibView:
         """Change a calib's state for future lookups. Earlier lookups can still be reproduced with ``as_of``."""
-        action = ACTION_BY_STATE[body.state]
+        action = ACTION_BY_STATE[CalibState(body.state)]
         change = partial(act_on_calibs, author=user.name, reason=body.reason, override=body.override)
         try:
             await asyncio.to_thread(change, results, camera, [calib_id], action)
         except CalibRefusedError as error:
             field = "reason" if not body.reason.strip() else "override"
             raise BadRequestError(field, error.message) from error
-        await announce_change(body.state.value, calib_id)
+        await announce_change(body.state, calib_id)
         return await read_calib(calib_id)
 
     @router.post("/api/calibs/{calib_id}/verification", summary="Verify a calib again")

@@ -101,7 +101,9 @@ class MasterCalibSet(NoExtraFieldsModel):
     version: int
     created_at: datetime
     n_inputs: int = Field(description="Number of exposures that were combined, for the detector with the most.")
-    states: dict[str, int] = Field(description="Number of detectors by state: certified, rejected, withdrawn.")
+    states: dict[str, int] = Field(
+        description="Number of detectors by state: certified, unconfirmed, rejected, withdrawn."
+    )
     statuses: dict[str, int] = Field(default_factory=dict, description="Number of detectors by status.")
     outcomes: dict[str, int] = Field(description="Number of detectors by verification outcome.")
     is_in_force: bool = Field(description="Whether any of these calibs would be used for an exposure taken now.")

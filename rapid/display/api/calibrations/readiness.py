@@ -1,16 +1,36 @@
 """Say in one sentence whether a night's calibrations show a camera that is ready."""
 
-from collections.abc import Iterable
+from collections.abc import Container, Iterable
 
 from payloads.verdict.verdict import Judgement, Verdict
+from rapid.base.text.name_lists import join_first
 from rapid.definitions.calib_admission import COMPARED_KINDS
+from rapid.definitions.camera.models import Camera
+from rapid.definitions.exposure.calib_keys import calib_key
+from rapid.definitions.exposure.expected_detectors import read_expected_detectors
 from rapid.display.live.detector_faults import list_camera_faults
 from rapid.stores.results.models import ExposureSummary
 
 
-def describe_readiness(summaries: Iterable[ExposureSummary], *, unconfirmed_kinds: Iterable[str]) -> str:
-    """Return the sentence. Only the newest exposure or master of each kind and filter counts, so a repetition mends it."""
+def describe_readiness(
+    summaries: Iterable[ExposureSummary],
+    camera: Camera,
+    *,
+    masters: Container[tuple[str, str, int]],
+    unconfirmed_kinds: Iterable[str],
+) -> str:
+    """Return the sentence. Only the newest exposure or master of each kind and filter counts, so a repetition mends it.
+
+    The camera is ready only if every CCD that these exposures should have has passed, and has a master in use.
+
+    Parameters
+    ----------
+    masters
+        The kind, key and detector of the masters in use.
+    """
     newest: dict[str, Verdict] = {}
+    last_exposures: dict[str, ExposureSummary] = {}
+    tested: dict[str, set[int]] = {}
     names: dict[int, str] = {}
     fault_on_sky = ""
     for summary in sorted(summaries, key=lambda one: (one.exposure, one.is_build)):
@@ -32,6 +52,9 @@ def describe_readiness(summaries: Iterable[ExposureSummary], *, unconfirmed_kind
             and not summary.purpose.is_experiment
         ):
             newest[name] = summary.verdict
+            if not summary.is_build:
+                last_exposures[name], tested[name] = summary, set()
+            tested.setdefault(name, set()).update(summary.finished)
     if not newest:
         return "No calibrations of this night show whether the camera is ready."
 
@@ -41,6 +64,18 @@ def describe_readiness(summaries: Iterable[ExposureSummary], *, unconfirmed_kind
     for name, verdict in newest.items():
         if verdict.judgement is Judgement.CANNOT_TELL:
             return f"It is not known whether the camera is ready, because the last {name} is not fully verified."
+    for name, summary in last_exposures.items():
+        states = {detector: status.state for detector, status in summary.detectors.items()}
+        expected = read_expected_detectors(camera, summary.control, states)
+        if untested := expected - tested[name]:
+            return (
+                f"It is not known whether the camera is ready, because the last {name} lacks {_name(untested, camera)}."
+            )
+
+        key = calib_key(summary.image_type, summary.metadata)
+        if without := {detector for detector in expected if (summary.image_type, key, detector) not in masters}:
+            place = "" if without == expected else f" for {_name(without, camera)}"
+            return f"The calibrations have passed, but no master {name} is in use{place}."
     if fault_on_sky:
         return f"The calibrations have passed, but the last exposure of the sky shows a fault. {fault_on_sky}."
     if kinds := " and ".join(sorted(set(unconfirmed_kinds))):
@@ -49,3 +84,7 @@ def describe_readiness(summaries: Iterable[ExposureSummary], *, unconfirmed_kind
         if verdict.judgement is Judgement.USABLE:
             return f"The camera is ready, but the last {name} has a warning. {verdict.reason}"
     return f"The camera is ready: its last calibrations ({', '.join(newest)}) show no fault."
+
+
+def _name(detectors: Iterable[int], camera: Camera) -> str:
+    return join_first((camera.by_id[detector].name for detector in sorted(detectors)), limit=6)

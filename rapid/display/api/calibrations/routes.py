@@ -1,11 +1,11 @@
 """HTTP routes with verification results and master calibs for the Calibrations page."""
 
 import asyncio
-from datetime import UTC, datetime
 from typing import Annotated
 
 from fastapi import APIRouter, Path, Query
 
+from rapid.base.runtime.clock import utc_now
 from rapid.base.runtime.lru_cache import LruCache
 from rapid.display.api.calibrations.models import (
     CalibrationNight,
@@ -66,16 +66,19 @@ def calibration_routes(archive: NightArchive) -> APIRouter:
                     item, await archive.results(item.exposure_id, pipeline=item.pipeline)
                 )
         nights = sorted(await reader.query_results(lambda: results.list_days(camera)))
-        rejected = await reader.query_results(
-            lambda: results.calibs(camera, state=CalibState.REJECTED, near_night=day_obs)
+        unconfirmed = await reader.query_results(
+            lambda: results.calibs(camera, state=CalibState.UNCONFIRMED, near_night=day_obs)
         )
         builds = {(item.kind, item.exposure_id): item for item in verified_items if item.is_master}
-        for calib in rejected:  # An unconfirmed calib is stored as rejected.
-            if calib.is_sound and (build := builds.get((calib.kind, calib.build_exposure or 0))):
+        for calib in unconfirmed:
+            if build := builds.get((calib.kind, calib.build_exposure or 0)):
                 build.unconfirmed.append(calib.detector)
         return CalibrationNight(
             readiness=describe_readiness(
-                summaries, unconfirmed_kinds=(item.kind for item in verified_items if item.unconfirmed)
+                summaries,
+                archive.camera,
+                masters=await reader.query_results(lambda: results.list_calib_keys(camera)),
+                unconfirmed_kinds=(item.kind for item in verified_items if item.unconfirmed),
             ),
             flats=await reader.query_results(lambda: describe_night_flats(results, archive.camera, summaries)),
             day_obs=day_obs,
@@ -129,7 +132,7 @@ def calibration_routes(archive: NightArchive) -> APIRouter:
             calibs,
             reader.detector_names,
             camera=reader.camera,
-            now=datetime.now(UTC),
+            now=utc_now(),
         )
 
     return router

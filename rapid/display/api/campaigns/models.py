@@ -5,9 +5,16 @@ from typing import Any, Self
 
 from pydantic import BaseModel, Field
 
-from rapid.board.campaign.records import DEADLINE_S
-from rapid.board.requests.campaigns import CampaignAnswer, CampaignSelection
-from rapid.board.requests.models import Detectors, Progress, RequestFault, RequestPriority, RequestRecord, RequestState
+from rapid.coordination.campaign.records import DEADLINE_S
+from rapid.coordination.requests.campaigns import CampaignAnswer, CampaignSelection
+from rapid.coordination.requests.models import (
+    Detectors,
+    Progress,
+    RequestFault,
+    RequestPriority,
+    RequestRecord,
+    RequestState,
+)
 from rapid.documents import FrozenModel, from_attributes
 from rapid.errors import BadRequestError
 
@@ -133,12 +140,22 @@ class RunDifference(BaseModel):
     message: str
 
 
+class ChangedGrade(BaseModel):
+    """An exposure to which two runs give different grades."""
+
+    exposure_id: int
+    before: str = Field(description="The verdict of the reference run.")
+    after: str = Field(description="The verdict of the other run.")
+
+
 class RunComparison(BaseModel):
     """The comparison of two runs."""
 
     before: str = Field(description="Name of the reference run.")
     after: str = Field(description="Name of the run that is compared with the reference.")
     nights: list[int]
+    n_verdicts: int = Field(description="Number of exposures that both runs have graded.")
+    other_verdicts: list[ChangedGrade] = Field(description="Those of them whose grades differ.")
     is_good: bool = Field(description="Whether all differences are within the tolerance.")
     n_exposures: int = Field(description="Number of common exposures.")
     n_values: int = Field(description="Number of values compared.")

@@ -8,21 +8,21 @@ from starlette.responses import HTMLResponse, JSONResponse
 
 from rapid.base.http.access import Author
 from rapid.base.http.error_responses import make_error_body
-from rapid.board.campaign.missing_results import MissingResultsReport, find_missing_results
-from rapid.board.campaign.plan import Listing, select_nights
-from rapid.board.campaign.records import (
+from rapid.coordination.campaign.missing_results import MissingResultsReport, find_missing_results
+from rapid.coordination.campaign.plan import Listing, select_nights
+from rapid.coordination.campaign.records import (
     find_campaign,
     get_campaign_selection,
     list_campaigns,
     make_resume_request,
     read_nights,
 )
-from rapid.board.control.store import AsyncControlStore
-from rapid.board.requests.archive import RequestArchive
-from rapid.board.requests.errors import QueueFullError
-from rapid.board.requests.models import PROMPT, RUN_PATTERN, RequestRecord, RequestSpec, RequestState
-from rapid.board.requests.reading import read_json, read_spec
-from rapid.board.requests.store import AsyncRequestQueue
+from rapid.coordination.control.store import AsyncControlStore
+from rapid.coordination.requests.archive import RequestArchive
+from rapid.coordination.requests.errors import QueueFullError
+from rapid.coordination.requests.models import PROMPT, RUN_PATTERN, RequestRecord, RequestSpec, RequestState
+from rapid.coordination.requests.reading import read_json, read_spec
+from rapid.coordination.requests.store import AsyncRequestQueue
 from rapid.display.api.campaigns.compare import RunComparer
 from rapid.display.api.campaigns.models import (
     CampaignList,

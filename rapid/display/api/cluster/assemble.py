@@ -2,8 +2,8 @@
 
 from collections.abc import Iterable, Mapping
 
-from rapid.board.health.findings import Finding, FindingKind
-from rapid.board.publishing.status import PublishStatus
+from rapid.coordination.health.findings import FindingKind, HealthFinding
+from rapid.coordination.publishing.status import PublishStatus
 from rapid.definitions.camera.models import Camera
 from rapid.display.api.cluster.models import (
     ClusterView,
@@ -44,7 +44,7 @@ def make_cluster_view(
     orders: list[ClusterOrder],
     n_browsers: int,
     publish_status: PublishStatus | None = None,
-    findings: Iterable[Finding] = (),
+    findings: Iterable[HealthFinding] = (),
 ) -> ClusterView:
     """Return the current state of the cluster. ``orders`` are the recent operator commands, such as worker restarts."""
     workers = [

@@ -5,7 +5,7 @@ from enum import StrEnum
 
 from pydantic import Field
 
-from rapid.board.publishing.status import PublishStatus
+from rapid.coordination.publishing.status import PublishStatus
 from rapid.documents import NoExtraFieldsModel
 from rapid.stores.results.orders.models import ClusterOrder, SupervisorRecord
 

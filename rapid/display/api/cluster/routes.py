@@ -6,21 +6,23 @@ process that starts workers).
 """
 
 import asyncio
-from datetime import UTC, datetime
+from datetime import datetime
 from typing import Annotated
 
 from fastapi import APIRouter, Query
 
 from rapid.base.http.access import Author
+from rapid.base.runtime.clock import utc_now
 from rapid.base.text.plurals import pluralize
-from rapid.board.health.findings import list_findings
-from rapid.board.health.reader import read_work
+from rapid.coordination.health.findings import list_findings
+from rapid.coordination.health.reader import read_work
 from rapid.display.api.cluster.assemble import make_cluster_view
 from rapid.display.api.cluster.latencies import LatencyTracker
 from rapid.display.api.cluster.models import ClusterView
 from rapid.display.live.reader import EventReader
 from rapid.errors import BadRequestError, NotFoundError
 from rapid.job_queue.models import EventKind
+from rapid.job_queue.waiting import explain_waiting_jobs
 from rapid.job_queue.worker_stats import read_worker_stats
 from rapid.stores.results.orders.models import ClusterOrder, OrderKind, OrderSpec, check_order
 from rapid.stores.results.orders.store import ClusterOrderStore
@@ -51,7 +53,7 @@ def cluster_routes(reader: EventReader) -> APIRouter:
     @router.get("/api/cluster", summary="Workers, queues, latencies, failed jobs, orders")
     async def cluster() -> ClusterView:
         """Return the current state of the cluster."""
-        now = datetime.now(UTC)
+        now = utc_now()
         await read_new_events()
         work = await reader.query_redis(reader.job_queue.execute(read_work))
         stats_by_worker = await reader.query_redis(reader.job_queue.execute(read_worker_stats))
@@ -71,6 +73,12 @@ def cluster_routes(reader: EventReader) -> APIRouter:
             findings=list_findings(work),
         )
 
+    @router.get("/api/cluster/waits", summary="Why jobs wait")
+    async def list_waits() -> list[str]:
+        """Return a sentence for each reason why no worker takes a queued job, other than that all are busy."""
+        status = await reader.query_redis(reader.job_queue.status())
+        return await reader.query_redis(reader.job_queue.execute(explain_waiting_jobs, status, only_faults=True))
+
     @router.get("/api/cluster/orders", summary="Orders, newest first")
     async def list_orders(limit: Annotated[int, Query(ge=1, le=1000)] = 100) -> list[ClusterOrder]:
         """Return the log of orders with author, reason and outcome."""
@@ -79,7 +87,7 @@ def cluster_routes(reader: EventReader) -> APIRouter:
     @router.post("/api/cluster/orders", status_code=202, summary="Restart, scale, retry, discard")
     async def submit_order(spec: OrderSpec, user: Author) -> ClusterOrder:
         """Submit an operator command. The head or the supervisor runs it and records the outcome."""
-        now = datetime.now(UTC)
+        now = utc_now()
         await check_order_target(spec, now)
         stored_order = await asyncio.to_thread(store.add, camera.name, spec, author=user.name, now=now)
         event_data = {"order": stored_order.id, "kind": stored_order.kind.value, "state": stored_order.state.value}

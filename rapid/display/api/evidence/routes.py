@@ -24,7 +24,7 @@ from rapid.display.live.summaries import read_stored_summaries
 from rapid.display.models import ExposureRow, ExposureView
 from rapid.documents import NoExtraFieldsModel
 from rapid.errors import RapidError
-from rapid.stores.nightlog.night import read_observer_grades, select_main_pipeline_summaries
+from rapid.stores.nightlog.night import select_main_pipeline_summaries
 from rapid.stores.results.models import DetectorResult
 
 
@@ -172,8 +172,7 @@ def evidence_routes(image_service: ImageService) -> APIRouter:
         # The exposure's own summaries come last, so that the report has the verdict that its page shows.
         stored = select_main_pipeline_summaries([*await read_stored_summaries(reader, day_obs), *view.summaries])
         night = reader.hindsight.get_cached(day_obs).revise(stored)
-        _, grades = await reader.query_results(lambda: read_observer_grades(reader.results, camera, day_obs))
-        return FaultReport(text=write_fault_report(camera, view.row, night, grades.get(exposure_id)))
+        return FaultReport(text=write_fault_report(camera, view.row, night, view.row.current.note or None))
 
     @router.get("/maps/{quantity}", summary="FWHM or transparency across the field", response_model=FieldMap)
     async def quantity_map(exposure_id: ExposureId, quantity: MapQuantity) -> Response:

@@ -17,7 +17,7 @@ N_CELLS_PER_SIDE = 3
 
 
 @dataclass(frozen=True)
-class GridCell:
+class FieldNinth:
     """One ninth of the field, and the CCD that is nearest to its centre."""
 
     row: int
@@ -29,7 +29,7 @@ class GridCell:
     half_height_mm: float
 
 
-def divide_field(detectors: Sequence[Detector]) -> list[GridCell]:
+def divide_field(detectors: Sequence[Detector]) -> list[FieldNinth]:
     """Divide the rectangle around some CCDs into 3 x 3 cells, from the upper left."""
     centres = np.array([(detector.x_mm, detector.y_mm) for detector in detectors])
     half_sizes = np.array([detector.focal_plane_size_mm for detector in detectors]) / 2
@@ -39,11 +39,11 @@ def divide_field(detectors: Sequence[Detector]) -> list[GridCell]:
     for row, column in product(range(N_CELLS_PER_SIDE), repeat=2):
         x_mm, y_mm = left + (column + 0.5) * width, top - (row + 0.5) * height
         nearest = detectors[int(np.hypot(*(centres - (x_mm, y_mm)).T).argmin())]
-        cells.append(GridCell(row, column, nearest, x_mm, y_mm, width / 2, height / 2))
+        cells.append(FieldNinth(row, column, nearest, x_mm, y_mm, width / 2, height / 2))
     return cells
 
 
-def choose_star(stars: Mapping[str, Any], cell: GridCell, *, half_side_px: int) -> int | None:
+def choose_star(stars: Mapping[str, Any], cell: FieldNinth, *, half_side_px: int) -> int | None:
     """Return the index of the star in a cell with the highest S/N whose stamp lies within the CCD.
 
     Stars that were used to measure the PSF are preferred.

@@ -4,6 +4,7 @@ from datetime import datetime
 
 from pydantic import Field
 
+from payloads.focus.surface_models import FocusSurface
 from rapid.documents import NoExtraFieldsModel
 from rapid.stores.results.focus import FocusAdvice
 
@@ -57,6 +58,7 @@ class FocusSweep(NoExtraFieldsModel):
         default_factory=list, description="The fitted curve, as (focus in mm, FWHM in arcsec)."
     )
     astigmatism: Astigmatism | None = None
+    surface: FocusSurface | None = Field(default=None, description="None if stars cover too little of the field.")
     plot: str | None = Field(default=None, description="Key of the plot under /products/.")
 
 

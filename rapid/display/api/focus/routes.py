@@ -6,6 +6,7 @@ from typing import Annotated, Any
 
 from fastapi import APIRouter, Query
 
+from rapid.coordination.verdicts.moves import mark_acknowledged
 from rapid.display.api.focus.assemble import has_wavefront, make_focus_night, make_wavefront_detail
 from rapid.display.api.focus.focuser import make_focuser_view
 from rapid.display.api.focus.models import FocusNight, WavefrontDetail
@@ -33,13 +34,22 @@ def focus_routes(reader: EventReader) -> APIRouter:
         night = make_focus_night(day_obs, summaries, state.night.sweeps, unit_mm=unit_mm)
         if state.night.points:
             by_exposure = {summary.exposure: summary for summary in summaries}
-            night.focuser = make_focuser_view(state, store.advise(state), by_exposure)
+            night.focuser = make_focuser_view(
+                state, mark_acknowledged(store.advise(state), results, camera), by_exposure
+            )
         elif reader.camera.headers.focus is None:
             night.note = (
                 "For advice on the focus, name the focuser's position in headers.focus of the camera's definition."
             )
         else:
             night.note = "The advice appears with the first exposure that has a position of the focuser."
+        return night
+
+    def add_surfaces(night: FocusNight, summaries: list[ExposureSummary]) -> FocusNight:
+        measured = {summary.exposure: summary for summary in summaries if summary.metrics.get("psf_fwhm_arcsec_median")}
+        for sweep in night.sweeps:
+            used = (point.exposure_id for point in sweep.points if point.is_used)
+            sweep.surface = store.read_surface([measured[exposure] for exposure in used if exposure in measured])
         return night
 
     @router.get("/api/focus", summary="Where to set the focuser")
@@ -52,15 +62,20 @@ def focus_routes(reader: EventReader) -> APIRouter:
         ] = None,
     ) -> FocusAdvice:
         """Return the advice for the next exposure, in the focuser's own unit, as `rapid focus --json` prints it."""
-        return await reader.query_results(
-            lambda: store.advise(physical_filter=physical_filter, temperature_c=temperature)
-        )
+
+        def read_advice() -> FocusAdvice:
+            state = store.read_state()
+            advice = store.advise(state, physical_filter=physical_filter, temperature_c=temperature)
+            advice = advice.model_copy(update={"surface": store.read_newest_surface(state)})
+            return mark_acknowledged(advice, results, camera)
+
+        return await reader.query_results(read_advice)
 
     @router.get("/api/focus/{day_obs}", summary="Focus and wavefront of a night")
     async def focus(day_obs: DayObs) -> FocusNight:
         """Return the focuser, sweeps, donut pairs, wavefronts and the history of the focus; empty if there are none."""
         summaries = await read_stored_summaries(reader, day_obs)
-        night = await reader.query_results(lambda: read_night(day_obs, summaries))
+        night = await reader.query_results(lambda: add_surfaces(read_night(day_obs, summaries), summaries))
         expired = await find_expired(products, (sweep.plot for sweep in night.sweeps))
         sweeps = [sweep.model_copy(update={"plot": None}) if sweep.plot in expired else sweep for sweep in night.sweeps]
         return night.model_copy(update={"sweeps": sweeps})

@@ -15,7 +15,7 @@ from pydantic import Field, field_validator
 
 from rapid.alerts.messages import Message, ReportMessage, Status
 from rapid.alerts.receivers import Receiver
-from rapid.base.http.site_network import CA_VARIABLES, complete_proxy_url
+from rapid.base.http.site_network import CA_VARIABLES, adapt_proxy_variables
 from rapid.errors import StoreError
 from rapid.redaction import hide_secrets
 from rapid.stores.alerts.models import Severity
@@ -24,6 +24,9 @@ TIMEOUT_S = 60.0
 
 MAX_BODY_BYTES = 2500
 """Maximum size of a text in UTF-8. ntfy takes a longer one, or its JSON of more than 8000 bytes, for an attachment."""
+
+TITLE_MARKUP_BYTES = 16
+"""Room for the line break and the markup with which a title is put before a body."""
 
 PRIORITIES = {
     "ntfy": ("low", "default", "high", "max"),
@@ -69,23 +72,25 @@ class AppriseService(Receiver):
         service = _open_service(self._add_priority(message))
         picture = message.read_picture() if service[0].attachment_support else None
         attachment = ("exposure.jpg", picture) if picture else None
-        _notify(
-            service, message.subject, _shorten_body(message), _choose_type(message), attachment, secrets=self.secrets
-        )
+        title, max_bytes = _divide_space(service[0], message.subject)
+        body = _shorten_body(message, max_bytes)
+        _notify(service, title, body, _choose_type(message), attachment, secrets=self.secrets)
 
     def send_report(self, report: ReportMessage, recipients: Sequence[str]) -> Mapping[str, str]:  # noqa: ARG002 - it has one recipient
         """Send the night's summary, and the report if the service accepts attachments."""
         _adapt_environment()
         service = _open_service(self.apprise)
-        body = f"{report.summary.encode()[:MAX_BODY_BYTES].decode(errors='ignore')}\n\n{report.url}".strip()
+        title, max_bytes = _divide_space(service[0], report.subject)
+        link = f"\n\n{report.url}" if report.url and len(report.url) < max_bytes // 2 else ""
+        body = _shorten(report.summary, max_bytes - len(link.encode())) + link
         attachment = (report.file_name, report.html.encode()) if service[0].attachment_support else None
         try:
-            _notify(service, report.subject, body, apprise.NotifyType.INFO, attachment, secrets=self.secrets)
+            _notify(service, title, body, apprise.NotifyType.INFO, attachment, secrets=self.secrets)
         except StoreError:
             if attachment is None:
                 raise
             # Many services take only images.
-            _notify(service, report.subject, body, apprise.NotifyType.INFO, None, secrets=self.secrets)
+            _notify(service, title, body, apprise.NotifyType.INFO, None, secrets=self.secrets)
         return {}
 
     def _add_priority(self, message: Message) -> str:
@@ -128,18 +133,36 @@ def _adapt_environment() -> None:
     """Give the site's certificate authorities and proxies the form in which Apprise's HTTP library reads them."""
     if ca_bundle := os.environ.get(CA_VARIABLES[0]):
         os.environ.setdefault("REQUESTS_CA_BUNDLE", ca_bundle)
-    for name, proxy in list(os.environ.items()):
-        if name.lower().endswith("_proxy") and proxy.startswith("socks://"):
-            os.environ[name] = complete_proxy_url(proxy)
+    adapt_proxy_variables()
 
 
-def _shorten_body(message: Message) -> str:
-    """Return the body within `MAX_BODY_BYTES`. The cause is shortened first, so that the action and the link remain."""
-    excess = len(message.body.encode()) - MAX_BODY_BYTES
-    if excess <= 0:
-        return message.body
-    cause = message.cause.encode()[: -excess - len("…".encode())].decode(errors="ignore") + "…"
-    return replace(message, cause=cause).body.encode()[:MAX_BODY_BYTES].decode(errors="ignore")
+def _divide_space(service: apprise.NotifyBase, subject: str) -> tuple[str, int]:
+    """Return the title for a service, and the size that is left for the body [bytes].
+
+    Apprise knows each service's limits, but would cut off the end of a long body, which has the action.
+    """
+    max_bytes = min(service.body_maxlen, MAX_BODY_BYTES)
+    title = _shorten(subject, service.title_maxlen or max_bytes // 3)
+    if service.title_maxlen and not service.overflow_amalgamate_title:
+        return title, max_bytes
+    return title, min(max_bytes, service.body_maxlen - len(title.encode()) - TITLE_MARKUP_BYTES)
+
+
+def _shorten(text: str, max_bytes: int) -> str:
+    """Return a text within a size in UTF-8, with an ellipsis if it is cut."""
+    if len(text.encode()) <= max_bytes:
+        return text
+    return text.encode()[: max(max_bytes - len("…".encode()), 0)].decode(errors="ignore") + "…"
+
+
+def _shorten_body(message: Message, max_bytes: int) -> str:
+    """Return the body within a size. The cause and the numbers give way, so that the action and the link remain."""
+    if len(message.body.encode()) > max_bytes + len(message.cause.encode()) // 2:
+        message = replace(message, numbers={})
+    excess = len(message.body.encode()) - max_bytes
+    if excess > 0:
+        message = replace(message, cause=_shorten(message.cause, len(message.cause.encode()) - excess))
+    return _shorten(message.body, max_bytes)
 
 
 def _choose_type(message: Message) -> apprise.NotifyType:

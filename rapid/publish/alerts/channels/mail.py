@@ -98,9 +98,11 @@ class Mail(Receiver):
         except smtplib.SMTPRecipientsRefused as error:
             # After a 421 the server has closed the connection, so the recipients that it had accepted get nothing either.
             refused = dict.fromkeys(recipients, (421, b"the server has closed the connection")) | error.recipients
-        except smtplib.SMTPDataError as error:
-            if error.smtp_code == SMTP_MESSAGE_TOO_LARGE:
+        except (smtplib.SMTPDataError, smtplib.SMTPSenderRefused) as error:
+            if error.smtp_code == SMTP_MESSAGE_TOO_LARGE:  # A server that announces its limit says so at the sender.
                 raise RefusedError(f"mail server {host}: {error}") from error
+            if isinstance(error, smtplib.SMTPSenderRefused):
+                raise StoreError(f"mail server {host}: {error}") from error
             reason = self._describe_reply(error.smtp_code, error.smtp_error)
             return dict.fromkeys(
                 recipients, f"{reason} (if {host} refuses the sender {self._from_address}, set `sender`)"

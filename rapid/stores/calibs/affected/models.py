@@ -54,11 +54,6 @@ class AffectedCalibsAndResults(FrozenModel):
     batches: tuple[AffectedBatch, ...] = Field(default=(), description="Affected results, builds first.")
 
     @property
-    def derived_calibs(self) -> tuple[AffectedCalib, ...]:
-        """The calibs that were built from the bad ones, directly or indirectly. The JSON field is ``built``."""
-        return self.built
-
-    @property
     def n_results(self) -> int:
         """Number of results, one per detector."""
         return sum(len(batch.detectors) for batch in self.batches)

@@ -4,32 +4,28 @@ import asyncio
 import signal
 import subprocess
 import sys
-from contextlib import ExitStack
 from pathlib import Path
 
 import numpy as np
 import psycopg
 import pytest
-from lsst.daf.butler import Butler, Config, DatasetProvenance, DatasetType
+from lsst.daf.butler import Butler, Config, DatasetProvenance
 from lsst.utils.packages import Packages
-from sqlalchemy import Pool, event
 
 from payloads.lsst_pipeline import output_run
 from payloads.lsst_pipeline.butler_payload import ButlerPipeline, ButlerPipelineConfig, renumber_planes
 from payloads.lsst_pipeline.partners import PipelineTarget, RunScope, find_scope
 from payloads.lsst_pipeline.pipeline import load_pipeline
 from payloads.lsst_pipeline.quanta import RepositoryPipeline
-from payloads.lsst_pipeline.repository import _insert_records
 from payloads.mask import MASK_PLANES
 from rapid.definitions.duties import READ_ONLY_BUTLER_VARIABLE
 from rapid.definitions.pipeline.models import Pipeline, Step
 from rapid.errors import PayloadError, PayloadRetryError
 from rapid.gather.visit_pipeline import VisitPipelineStep
-from tests.integration.payloads.lsst_pipeline.test_lsst_pipeline import PIPELINE, SKY, make_frame, make_image
-from tests.support.postgres import serve_postgres
+from tests.support.lsst_pipeline.butler_pipeline import make_repository, payload, put_inputs
+from tests.support.lsst_pipeline.butler_pipeline import postgres_url as postgres_url
+from tests.support.lsst_pipeline.lsst_pipeline import PIPELINE, SKY, make_frame
 from tests.support.records import make_summary
-
-DATA_ID_KEYS = ("instrument", "visit", "detector")
 
 OUTPUTS = "u/rapid/quick"
 AFTER_FAILURE = [
@@ -55,29 +51,6 @@ quick.run(make_frame(None))
 def repository(tmp_path_factory) -> str:
     """A repository with the inputs of one exposure."""
     return make_repository(str(tmp_path_factory.mktemp("butler") / "repo"))
-
-
-def make_repository(root: str, config: Config | None = None) -> str:
-    Butler.makeRepo(root, config)
-    with Butler.from_config(root, writeable=True, run="inputs") as butler:
-        image = DatasetType("quick_image", DATA_ID_KEYS, "NumpyArray", universe=butler.dimensions)
-        header = DatasetType("quick_header", DATA_ID_KEYS, "StructuredDataDict", universe=butler.dimensions)
-        for kind in (image, header):
-            butler.registry.registerDatasetType(kind)
-        put_inputs(butler, make_frame(None))
-    return root
-
-
-def put_inputs(butler: Butler, frame) -> None:
-    data_id = _insert_records(butler.registry, frame)
-    place = {name: data_id[name] for name in DATA_ID_KEYS}
-    butler.put(make_image(), "quick_image", place)
-    butler.put({"OBJECT": "M 33"}, "quick_header", place)
-
-
-def payload(repository: str, **config: object) -> ButlerPipeline:
-    fields = {"repository": repository, "pipeline": PIPELINE, "collections": ["inputs"], **config}
-    return ButlerPipeline(ButlerPipelineConfig.model_validate(fields))
 
 
 def names(repository: str) -> list[str]:
@@ -301,19 +274,6 @@ def test_tasks_are_told_how_many_cores_they_may_use(repository):
     task.runQuantum = lambda context, *refs: (seen.append(context.resources.num_cores), run_quantum(context, *refs))
     quick.run(make_frame(None))
     assert seen == [4]
-
-
-@pytest.fixture
-def postgres_url():
-    """A server whose connections are closed at the end, because a payload keeps its own as long as its process lives."""
-    with serve_postgres() as url, ExitStack() as cleanup:
-
-        def close_later(connection, _record):
-            cleanup.callback(connection.close)
-
-        event.listen(Pool, "connect", close_later)
-        cleanup.callback(event.remove, Pool, "connect", close_later)
-        yield url
 
 
 def test_shadow_mode_needs_only_a_database_user_who_can_read(postgres_url, tmp_path, monkeypatch):

@@ -13,34 +13,14 @@ from pydantic import ValidationError
 from payloads.lsst_pipeline.payload import LsstPipeline, LsstPipelineConfig
 from payloads.lsst_pipeline.repository import open_temporary_repository
 from payloads.plugin import Frame
-from rapid.definitions.camera.store import load_camera
-from rapid.definitions.exposure.models import ExposureInfo, ImageType
 from rapid.definitions.pipeline.store import PACKAGED, load_pipeline, load_pipeline_registry
 from rapid.errors import PayloadError
 from rapid.worker.run import PipelineRunner, RawInput
-from tests.integration.payloads.lsst_pipeline import pipeline_tasks
+from tests.support.lsst_pipeline import pipeline_tasks
+from tests.support.lsst_pipeline.lsst_pipeline import PIPELINE, SKY, make_frame, make_image
 from tests.support.night import adopt_small_camera, make_plan, take_all
 
-PIPELINE = str(Path(__file__).with_name("pipeline.yaml"))
 INPUTS = {"quick_image": "image", "quick_header": "header"}
-SKY = 120.0
-
-
-def make_frame(image: np.ndarray | None, **fields: object) -> Frame:
-    camera = load_camera("LSSTCam")
-    info = ExposureInfo(
-        camera="LSSTCam", exposure_id=2026112000012, obs_id="MC_O_20261120_000012", controller="O", day_obs=20261120,
-        seq_num=12, detector=94, detector_name="R22_S11", image_type=ImageType.SCIENCE, **fields,
-    )  # fmt: skip
-    return Frame(
-        raw=None, info=info, header={"OBJECT": "M 33"}, camera=camera, detector=camera.by_id[94], image=image
-    )  # fmt: skip
-
-
-def make_image() -> np.ndarray:
-    image = np.random.default_rng(3).normal(SKY, 4.0, (200, 300)).astype(np.float32)
-    image[50, 60] = image[150, 160] = 5000.0
-    return image
 
 
 def run(frame: Frame, **config: object) -> Frame:

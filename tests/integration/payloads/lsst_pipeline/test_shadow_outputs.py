@@ -6,7 +6,6 @@ from contextlib import closing
 from datetime import UTC, datetime, timedelta
 
 import pytest
-from lsst.daf.butler import DatasetType
 
 from payloads.lsst_pipeline.butler_payload import ButlerPipeline, ButlerPipelineConfig
 from rapid.definitions.camera.store import load_camera
@@ -23,7 +22,8 @@ from rapid.stores.retention.ledger import RecordingStore
 from rapid.stores.retention.unattended import carry_out
 from rapid.system.retention import make_cleanup
 from rapid.system.settings import make_settings
-from tests.integration.payloads.lsst_pipeline.test_butler_partners import donuts, make_corner_frame, site
+from tests.support.lsst_pipeline.butler_partners import donuts, make_corner_frame, site
+from tests.support.lsst_pipeline.shadow_outputs import put_theirs
 from tests.support.records import make_result, make_summary
 
 __all__ = ["site"]
@@ -81,12 +81,6 @@ async def system(site, tmp_path_factory, monkeypatch):
     with closing((created := ShadowSystem(site, folder)).results):
         yield created
         await created.visits.close()
-
-
-def put_theirs(site, name: str, value: dict, **data_id) -> None:
-    kind = DatasetType(name, ["instrument", *data_id], "StructuredDataDict", universe=site.butler.dimensions)
-    site.butler.registry.registerDatasetType(kind)
-    site.butler.put(value, kind, instrument="LSSTCam", **data_id)
 
 
 async def test_the_visit_step_reads_only_our_outputs_which_leave_the_repository_alone_and_expire(site, system):

@@ -4,9 +4,9 @@ from collections.abc import Iterator
 
 import pytest
 
-from tests.integration.payloads.truth.observatory import Observatory, make_observatory
 from tests.support.changed_exposures import Telescope
 from tests.support.small_field import SmallField
+from tests.support.truth.observatory import Observatory, make_observatory
 
 
 @pytest.fixture(scope="package")

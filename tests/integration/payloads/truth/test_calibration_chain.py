@@ -11,7 +11,7 @@ from payloads.mask import CR
 from rapid.worker.run import RawInput, make_frame
 from replay.simulated import kernels
 from replay.simulated.star_image import OVERSAMPLING
-from tests.integration.payloads.truth.observatory import DARK_TIME_S, FILTER, N_BIAS, N_DARK, Calibs
+from tests.support.truth.observatory import DARK_TIME_S, FILTER, N_BIAS, N_DARK, Calibs
 
 
 def per_amp(observatory, facts):

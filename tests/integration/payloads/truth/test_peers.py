@@ -20,7 +20,7 @@ from payloads.quality.sky import detect_sources, measure_sky
 from payloads.raw.segments import SegmentReader
 from rapid.definitions.exposure.fits_header import scan
 from rapid.worker.run import RawInput, make_frame
-from tests.integration.payloads.truth.observatory import FILTER, Calibs
+from tests.support.truth.observatory import FILTER, Calibs
 
 
 @pytest.fixture(scope="module")

@@ -19,8 +19,8 @@ from rapid.definitions.camera.store import load_camera
 from rapid.definitions.exposure.identity import identify_ccd_type
 from rapid.definitions.exposure.models import ImageType
 from rapid.errors import PayloadError
-from tests.integration.payloads.truth.observatory import EMPTY, Calibs
-from tests.integration.payloads.truth.small_raws import make_detector_frame, make_raw
+from tests.support.truth.observatory import EMPTY, Calibs
+from tests.support.truth.small_raws import make_detector_frame, make_raw
 
 CAMERA = load_camera("TestCam205")
 DET = CAMERA.by_id[94]

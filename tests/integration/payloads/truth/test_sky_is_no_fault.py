@@ -7,7 +7,7 @@ import pytest
 from astropy.io import fits
 
 from tests.support.fork_server import run_rapid
-from tests.unit.payloads.quality.test_star_evidence import draw_spot, scatter
+from tests.support.quality.star_evidence import draw_spot, scatter
 
 
 def judge(folder, *arguments):

@@ -47,13 +47,12 @@ def test_a_bias_jump_and_a_dead_amplifier_are_identified_and_dated(nights, obser
     watch = TrendSearch(nights.engine)
     alarms = [item for item in watch.alarms.alarms("TruthCam") if item.state is AlarmState.OPEN]
     assert {item.onset_day for item in alarms} == {20261101 + NIGHT_OF_CHANGE}
-    assert {item.amp for item in alarms} == {JUMPING_AMP, DEAD_AMP}
+    assert sorted(item.amp for item in alarms) == [DEAD_AMP, JUMPING_AMP], [item.text for item in alarms]
     (jump,) = [item for item in alarms if (item.amp, item.metric) == (JUMPING_AMP, "mean_e")]
     assert jump.kind is Kind.STEP
     gain = observatory.detector.amp_by_name[JUMPING_AMP].gain
     assert jump.size == pytest.approx(JUMP_ADU * gain, rel=0.1)
-    dead = {item.metric: item.kind for item in alarms if item.amp == DEAD_AMP}
-    assert dead["stdev_e"] is Kind.DEAD
+    assert [item.kind for item in alarms if item.amp == DEAD_AMP] == [Kind.DEAD]
     actual = watch.trends.history("TruthCam", "stdev_e", detector=94, amp=DEAD_AMP)
     assert np.array(actual[0].amps[DEAD_AMP][NIGHT_OF_CHANGE:]) == pytest.approx(0.0, abs=1e-6)
     assert actual[0].days[0] == 20261101

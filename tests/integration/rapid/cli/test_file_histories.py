@@ -20,10 +20,10 @@ from astropy.io import fits
 from typer.testing import CliRunner
 
 from payloads.verdict.verdict import Verdict
-from rapid.board.campaign.listings import open_listing
 from rapid.cli import app
 from rapid.cli.camera.new import add_missing_rig, write_new_camera
 from rapid.cli.stores import Stores
+from rapid.coordination.campaign.listings import open_listing
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.exposure.ids import exposure_id_to_day_obs
 from rapid.errors import NotFoundError, RefusedError

@@ -11,8 +11,8 @@ from pydantic import SecretStr
 from rapid.definitions.camera.store import load_camera
 from rapid.display.settings import DisplaySettings
 from rapid.job_queue.valkey import EmbeddedValkey
-from tests.integration.rapid.display.stage import TOKEN, Stage, open_stage, serve_display, wait_until_caught_up
 from tests.support.browser import TEST_FLAGS, PageRecorder, open_browser
+from tests.support.display.stage import TOKEN, Stage, open_stage, serve_display, wait_until_caught_up
 from tests.support.valkey import flush, serve_valkey
 from tests.support.waiting import TIMEOUT_S
 

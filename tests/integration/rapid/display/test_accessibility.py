@@ -4,17 +4,15 @@ axe-core comes in the test extra's wheel `axe-playwright-python` (Mozilla Public
 installed for users.
 """
 
-import importlib.util
-from pathlib import Path
-
 import pytest
 from playwright.sync_api import Page, expect
 from pydantic import SecretStr
 
 from rapid.stores.nightlog.models import Flag
 from rapid.stores.nightlog.store import NightLog
-from tests.integration.rapid.display.sample_night import write_sample_night
-from tests.integration.rapid.display.stage import DAY_OBS, TOKEN, Stage
+from tests.support.display.accessibility import axe_source, violations
+from tests.support.display.sample_night import write_sample_night
+from tests.support.display.stage import DAY_OBS, TOKEN, Stage
 
 pytestmark = pytest.mark.browser
 
@@ -39,26 +37,8 @@ PAGES = {
 }
 
 
-def axe_source() -> str:
-    spec = importlib.util.find_spec("axe_playwright_python")
-    assert spec is not None, "the test extra is not installed"
-    return (Path(str(spec.origin)).parent / "axe.min.js").read_text(encoding="utf-8")
-
-
 COLOURS = ["color-contrast", "link-in-text-block"]
 """The colour rules, which are the only ones that a change of theme can break."""
-
-
-def violations(page: Page, *, rules: list[str] | None = None) -> list[str]:
-    actual = page.evaluate(
-        "rules => axe.run(document, {resultTypes: ['violations'], ...(rules && {runOnly: {type: 'rule', values: rules}})})",
-        rules,
-    )
-    return [
-        f"{item['id']} ({item['impact']}): {item['help']}: {node['html'][:200]} {node.get('failureSummary', '')[-200:]}"
-        for item in actual["violations"]
-        for node in item["nodes"][:3]
-    ]
 
 
 @pytest.fixture

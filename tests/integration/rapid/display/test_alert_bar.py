@@ -1,7 +1,5 @@
 """The alert bar on every page: it appears with a problem, one click acknowledges it, and it disappears when resolved."""
 
-from datetime import UTC, datetime
-
 import pytest
 from axe_playwright_python.sync_playwright import Axe
 from playwright.sync_api import expect
@@ -9,29 +7,12 @@ from pydantic import SecretStr
 
 from rapid.client.alerts import AlertClient
 from rapid.errors import RefusedError
-from rapid.job_queue.models import EventKind
-from rapid.stores.alerts.models import AlertCondition, Severity
-from rapid.stores.alerts.store import AlertStore
-from tests.integration.rapid.display.sample_night import write_sample_night, write_summary
-from tests.integration.rapid.display.stage import DAY_OBS, TOKEN, Stage, make_jpeg
+from rapid.stores.alerts.models import Severity
+from tests.support.display.alert_bar import BAD, raise_alerts
+from tests.support.display.sample_night import write_sample_night, write_summary
+from tests.support.display.stage import DAY_OBS, TOKEN, Stage, make_jpeg
 
 pytestmark = pytest.mark.browser
-
-BAD = AlertCondition(
-    key="exposures",
-    rule="poor_exposures",
-    severity=Severity.SERIOUS,
-    text="3 exposures in a row are not good. <b>",
-    exposure_id=DAY_OBS * 100_000 + 13,
-    exposures=(DAY_OBS * 100_000 + 13,),
-)
-
-
-def raise_alerts(stage: Stage, *troubles: AlertCondition) -> None:
-    for item in AlertStore(stage.results.engine).reconcile(
-        stage.camera.name, troubles, now=datetime.now(UTC), day_obs=DAY_OBS
-    ):
-        stage.board.publish(EventKind.LOG_CHANGED, data=item.to_event(item.status))
 
 
 def sign_in(page) -> None:

@@ -5,7 +5,7 @@ import pytest
 from playwright.sync_api import expect
 from pydantic import SecretStr
 
-from tests.integration.rapid.display.stage import TOKEN
+from tests.support.display.stage import TOKEN
 from tests.support.stored_features import store_two_nights
 from tests.support.waiting import TIMEOUT_S
 

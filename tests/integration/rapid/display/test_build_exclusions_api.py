@@ -4,7 +4,7 @@ import httpx
 import pytest
 from pydantic import SecretStr
 
-from tests.integration.rapid.display.stage import DAY_OBS, TOKEN
+from tests.support.display.stage import DAY_OBS, TOKEN
 from tests.support.waiting import TIMEOUT_S
 
 SIGNED_IN = {"Authorization": f"Bearer {TOKEN}", "X-Rapid-User": "ann"}

@@ -7,7 +7,7 @@ import pytest
 from pydantic import SecretStr
 
 from rapid.stores.results.models import CalibRecord, CalibState
-from tests.integration.rapid.display.stage import TOKEN
+from tests.support.display.stage import TOKEN
 from tests.support.waiting import TIMEOUT_S
 
 SIGNED_IN = {"Authorization": f"Bearer {TOKEN}", "X-Rapid-User": "ann"}

@@ -9,10 +9,10 @@ import pytest
 from playwright.sync_api import Page, expect
 from pydantic import SecretStr
 
-from rapid.board.campaign.listings import open_listing
+from rapid.coordination.campaign.listings import open_listing
 from rapid.definitions.exposure.naming import raw_key
-from tests.integration.rapid.display.request_server_thread import RequestServerThread
-from tests.integration.rapid.display.stage import DAY_OBS, TOKEN, Stage
+from tests.support.display.request_server_thread import RequestServerThread
+from tests.support.display.stage import DAY_OBS, TOKEN, Stage
 from tests.support.waiting import BEYOND_TIMEOUT_S, TIMEOUT_S
 
 pytestmark = [pytest.mark.browser, pytest.mark.timeout(900)]
@@ -38,17 +38,17 @@ def work(stage: Stage, *, n_exposures: int, scale: float = 1.0, fail: frozenset[
                 detector, job.batch.exposure_id, job.batch.pipeline, metrics=lambda *_, n=number: {"psf_fwhm_arcsec": n}
             ).model_copy(update={"run": job.batch.run})
             stage.results.put_result(result)
-            stage.board.complete(job, result.metrics)
+            stage.job_queue.complete(job, result.metrics)
         gather(stage)
 
 
 def gather(stage: Stage, n: int = 1) -> None:
     """Make the summaries that are due."""
     for _ in range(n):
-        job = stage.board.next_gather("gather-1", timeout_s=TIMEOUT_S)
+        job = stage.job_queue.next_gather("gather-1", timeout_s=TIMEOUT_S)
         assert job is not None, "no gather is due"
         stage.results.put_summary(stage.make_summary(job).model_copy(update={"run": job.batch.run}))
-        stage.board.complete_gather(job, {"day_obs": DAY_OBS, "products": {}})
+        stage.job_queue.complete_gather(job, {"day_obs": DAY_OBS, "products": {}})
 
 
 def put_raws(stage: Stage, raws: Path, seq_num: int) -> None:

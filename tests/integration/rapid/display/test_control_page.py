@@ -8,11 +8,11 @@ import pytest
 from playwright.sync_api import Page, expect
 from pydantic import SecretStr
 
-from rapid.board.control.store import ControlStore
+from rapid.coordination.control.store import ControlStore
 from rapid.definitions.pipeline.store import default_pipeline_registry
 from rapid.stores.exclusions.store import ExclusionStore
-from tests.integration.rapid.display.stage import TOKEN
 from tests.support.browser import HeldRequest
+from tests.support.display.stage import TOKEN
 from tests.support.waiting import TIMEOUT_S
 
 pytestmark = pytest.mark.browser
@@ -25,7 +25,7 @@ def url(stage, serve):
 
 @pytest.fixture
 def control(stage):
-    return ControlStore(stage.board.connection, stage.camera, default_pipeline_registry())
+    return ControlStore(stage.job_queue.connection, stage.camera, default_pipeline_registry())
 
 
 @pytest.fixture
@@ -177,7 +177,7 @@ def test_a_rejected_change_is_shown_at_its_field_and_changes_nothing(open_contro
         ("timeouts.regather_s", "soon", "number"),
         ("shedding.ladder", "minimal, no_such_pattern", "no_such_pattern"),
         ("witness_detector", "4000", "no detector 4000"),
-        ("guaranteed", "12", "not an exposure id"),
+        ("guaranteed", "12", "No exposure is called 12"),
     ):
         field(page, path).locator("input").fill(value)
         page.locator("#apply").click()
@@ -216,7 +216,7 @@ def test_text_that_is_typed_before_the_settings_load_is_kept(open_control):
 
 def test_a_drawing_follows_the_pattern_until_the_first_stroke(open_control, stage):
     page = open_control(token="")
-    page.locator("[data-mode=draw]").click()
+    page.locator("button[data-mode=draw]").click()
     page.locator("#f-pattern").fill("R22_S11")
     read_plane_label(page, "1 selected")
     click_detector(page, stage, "R22_S00")
@@ -230,7 +230,7 @@ def test_a_drawing_follows_the_pattern_until_the_first_stroke(open_control, stag
 
 def test_a_pattern_is_drawn_by_clicking_and_dragging_saved_and_used(open_control, control, stage):
     page = open_control()
-    page.locator("[data-mode=draw]").click()
+    page.locator("button[data-mode=draw]").click()
     read_plane_label(page, "9 selected")
     page.locator("#draw-none").click()
     expect(page.locator("#save")).to_be_disabled()
@@ -257,7 +257,7 @@ def test_whole_rafts_can_be_drawn(open_page, make_stage, serve):
     stage = make_stage("LSSTCam")
     page = open_page(serve(stage.settings) + "/control")
     expect(page.locator("#f-pattern")).to_have_value("all")
-    page.locator("[data-mode=draw]").click()
+    page.locator("button[data-mode=draw]").click()
     page.locator("#draw-none").click()
     page.locator("#by-raft").click()
     click_detector(page, stage, "R22_S20")
@@ -290,7 +290,7 @@ def test_a_pattern_is_drawn_with_the_keyboard(open_control):
 
 def test_an_invalid_pattern_name_is_rejected_at_the_field(open_control, control):
     page = open_control(may_complain=True)
-    page.locator("[data-mode=draw]").click()
+    page.locator("button[data-mode=draw]").click()
     for name, message_part in (
         ("", "needed"),
         ("all", "built-in pattern"),
@@ -311,7 +311,7 @@ def test_a_saved_pattern_is_applied_and_deleted_by_a_click(open_control, control
     page.locator("#apply").click()
     expect(page.locator("#in-force")).to_contain_text("version 2")
     page.get_by_role("button", name="Delete corner").click()
-    expect(page.locator("#form-note")).to_contain_text("in use")
+    expect(page.locator(".failure")).to_contain_text("in use")
     control.change({"pattern": "all"}, by="bob", door="cli")
     expect(page.locator("#f-pattern")).to_have_value("all")
     page.get_by_role("button", name="Delete corner").click()
@@ -357,8 +357,8 @@ def test_nothing_is_covered_on_a_laptop(open_control, url, stage):
     page.locator("#modes").get_by_text("Exclude").click()
     click_detector(page, stage, "R22_S21")
     expect(page.locator("#chosen")).to_contain_text("R22_S21")
-    page.evaluate("scrollTo(0, document.body.scrollHeight)")
     for element in (page.locator("section.log h2"), page.locator("#off td", has_text="no end")):
+        element.evaluate("one => one.scrollIntoView({block: 'center'})")
         assert element.evaluate(
             """one => {
               const { x, y, width, height } = one.getBoundingClientRect();
@@ -458,3 +458,30 @@ def test_the_page_fits_a_phone(open_page, make_stage, serve, camera):
     expect(page.locator("#f-pattern")).to_have_value("all")
     read_plane_label(page, f"{len(stage.camera.science_ids)} selected")
     assert page.evaluate("document.documentElement.scrollWidth") <= 390
+
+
+def test_a_drawing_replaces_the_pattern_in_use_only_after_a_question(open_control, control, stage):
+    page = open_control()
+
+    def draw(name: str) -> None:
+        page.locator("button[data-mode=draw]").click()
+        page.locator("#draw-none").click()
+        click_detector(page, stage, name)
+        page.locator("#save-name").fill("mine")
+
+    page.locator("input[value=alternating]").check()
+    draw("R22_S00")
+    page.locator("#save-use").click()
+    expect(page.locator("#f-pattern")).to_have_value("mine")
+    expect(page.locator("#diff")).to_contain_text("alternating")  # Another edit is still pending.
+
+    draw("R22_S11")
+    page.locator("#save").click()
+    expect(page.get_by_role("dialog")).to_contain_text("It is in use")
+    page.get_by_role("button", name="Cancel").click()
+    assert control.read().state.patterns == {"mine": "0"}
+
+    page.locator("#save").click()
+    page.get_by_role("button", name="Replace").click()
+    expect(page.locator("#form-note")).to_have_text("mine is saved")
+    assert control.read().state.patterns == {"mine": "4"}

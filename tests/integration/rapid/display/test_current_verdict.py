@@ -10,9 +10,9 @@ from pydantic import SecretStr
 from payloads.verdict.verdict import Verdict
 from rapid.display.settings import Tolerance
 from rapid.stores.nightlog.store import NightLog
-from tests.integration.rapid.display.stage import DAY_OBS, TOKEN, serve_display
-from tests.integration.rapid.display.test_verdict_on_pages import gather
-from tests.unit.rapid.display.test_headline import blurred
+from tests.support.display.headline import blurred
+from tests.support.display.stage import DAY_OBS, TOKEN, serve_display
+from tests.support.display.verdict_on_pages import gather
 
 pytestmark = pytest.mark.browser
 
@@ -32,6 +32,7 @@ def read_colour(page) -> str:
 @pytest.fixture
 def page(open_page, stage, serve):
     """Return *Now* after two Good exposures, with a clock that the test can advance."""
+    stage.pretend_to_run()
     url = serve(stage.settings.model_copy(update={"token": SecretStr(TOKEN)}))
     page = open_page("about:blank")
     page.clock.install()
@@ -73,6 +74,7 @@ def test_a_grade_fades_and_gives_its_age_while_exposures_wait(page, stage):
 
 
 def test_a_grade_fades_and_gives_its_age_without_a_connection(open_page, stage):
+    stage.pretend_to_run()
     with serve_display(stage.settings) as url:
         page = open_page(url, may_complain=True)
         expose(stage, 1, GOOD)

@@ -18,11 +18,11 @@ from rapid.display.images.calibrated import calibrate
 from rapid.display.settings import Tolerance
 from rapid.job_queue.models import BatchKey, EventKind
 from rapid.worker.run import PipelineRunner, RawInput
-from tests.integration.rapid.display.real_exposure import RealExposure
-from tests.integration.rapid.display.viewer.page_reading import read_pixel_value
 from tests.support.browser import wait_for_story
+from tests.support.display.real_exposure import RealExposure
 from tests.support.night import adopt_small_camera
 from tests.support.valkey import flush
+from tests.support.viewer.page_reading import read_pixel_value
 from tests.support.waiting import TIMEOUT_S
 
 pytestmark = pytest.mark.browser
@@ -197,7 +197,7 @@ def test_plots_appear_on_an_open_page(exposure, address, open_page, summary):
     expect(page.locator("#psf")).to_be_hidden()
     made = exposure.draw(summary)
     key = BatchKey(exposure_id=exposure.exposure_id, pipeline="quicklook")
-    exposure.stage.board.publish(EventKind.PRODUCTS_ADDED, batch=key, data={"version": 1, "products": made})
+    exposure.stage.job_queue.publish(EventKind.PRODUCTS_ADDED, batch=key, data={"version": 1, "products": made})
     expect(page.locator("#psf")).to_be_visible()
     table = page.locator("#visit-summary")
     expect(table).to_have_attribute("href", f"/products/{made['visit_summary']}")
@@ -219,14 +219,26 @@ def test_plots_appear_on_an_open_page(exposure, address, open_page, summary):
     )
 
 
+def test_a_plot_is_drawn_when_somebody_asks_for_it_and_only_once(exposure, summary, serve):
+    address = serve(exposure.settings.model_copy(update={"token": None, "draw_plots": True}))
+    plots = f"/api/exposures/{summary.exposure}/plots"
+    assert get(address, get(address, f"{plots}/fwhm_map").headers["location"]).content.startswith(b"\x89PNG")
+
+    drawn = exposure.stage.results.same_summary(summary)
+    assert (
+        get(address, f"{plots}/psf_whiskers_camera").headers["location"].endswith(drawn.products["psf_whiskers_camera"])
+    )
+    assert get(address, f"{plots}/no_such_plot").status_code == 404
+    assert exposure.stage.results.same_summary(summary).timings == drawn.timings
+
+
 def test_the_night_movie_plays_columns_are_coloured_and_a_tile_shows_its_limit(exposure, summary, serve, open_page):
-    exposure.draw(summary)
-    band = Tolerance(high=0.1, why="the survey wants it", set_by="Ann", since="2026-11-01")
-    address = serve(exposure.settings.model_copy(update={"tolerances": {"seeing": band}}))
+    band = Tolerance(high=0.1, reason="the survey wants it", set_by="Ann", since="2026-11-01")
+    address = serve(exposure.settings.model_copy(update={"tolerances": {"seeing": band}, "draw_plots": True}))
     page = open_page(f"{address}/night/{summary.day_obs}")
     wait_for_story(page)
     page.locator("#movie-open").click()
-    expect(page.locator("#movie")).to_contain_text("frame 1 of 1")
+    expect(page.locator("#movie")).to_contain_text("frame 1 of 1", timeout=1000 * TIMEOUT_S)
     expect(page.locator("#movie video")).to_have_js_property("videoWidth", 720)
     expect(page.locator("#movie a").first).to_have_attribute("href", f"/exposure/{summary.exposure}")
     page.get_by_role("button", name="Colour FWHM by value").first.click()

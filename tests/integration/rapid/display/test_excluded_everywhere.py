@@ -6,7 +6,7 @@ import httpx
 import pytest
 from playwright.sync_api import expect
 
-from tests.integration.rapid.display.stage import DAY_OBS
+from tests.support.display.stage import DAY_OBS
 from tests.support.waiting import TIMEOUT_S
 
 pytestmark = pytest.mark.browser

@@ -7,8 +7,8 @@ import httpx
 import pytest
 from pydantic import SecretStr
 
-from tests.integration.rapid.display.stage import BEGIN, DAY_OBS, TOKEN
-from tests.integration.rapid.display.test_api import listen
+from tests.support.display.api import listen
+from tests.support.display.stage import BEGIN, DAY_OBS, TOKEN
 from tests.support.waiting import TIMEOUT_S
 
 SIGNED_IN = {"Authorization": f"Bearer {TOKEN}", "X-Rapid-User": "ann"}

@@ -155,7 +155,7 @@ def test_an_unknown_exposure_gives_an_error_page_with_a_link_back(open_page, emp
 
 
 def test_the_cluster_page_shows_queues_workers_and_failed_jobs(open_page, stage, url):
-    page = open_page(f"{url}/system")
+    page = open_page(f"{url}/cluster")
     expect(page.locator("#live")).to_have_text("live")
     stage.post(1)
     expect(page.locator("#queues")).to_contain_text(re.compile(r"science\D*9"))
@@ -173,7 +173,7 @@ def test_the_cluster_page_lists_quarantined_raws(open_page, stage, url):
     from rapid.job_queue.models import EventKind
     from rapid.stores.results.models import QuarantineRecord
 
-    page = open_page(f"{url}/system")
+    page = open_page(f"{url}/cluster")
     expect(page.locator("#quarantine")).to_contain_text("No raws are quarantined.")
     stage.results.put_quarantine(
         QuarantineRecord(
@@ -185,6 +185,6 @@ def test_the_cluster_page_lists_quarantined_raws(open_page, stage, url):
             quarantined_at=datetime(2026, 11, 21, 3, tzinfo=UTC),
         )
     )
-    stage.board.publish(EventKind.RAW_QUARANTINED, data={"uri": "/raws/broken.fits"})
+    stage.job_queue.publish(EventKind.RAW_QUARANTINED, data={"uri": "/raws/broken.fits"})
     expect(page.locator("#quarantine")).to_contain_text("ends 2880 bytes early")
     expect(page.locator("#quarantine")).to_contain_text("/raws/broken.fits")

@@ -3,7 +3,7 @@
 import pytest
 from playwright.sync_api import Route, expect
 
-from tests.integration.rapid.display.stage import DAY_OBS
+from tests.support.display.stage import DAY_OBS
 
 pytestmark = pytest.mark.browser
 

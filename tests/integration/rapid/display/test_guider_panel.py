@@ -10,7 +10,7 @@ from rapid.definitions.camera.store import load_camera
 from rapid.definitions.pipeline.store import load_pipeline
 from rapid.stores.products.naming import detector_key
 from rapid.worker.run import PipelineRunner, RawInput
-from tests.integration.rapid.display.stage import DAY_OBS, Stage
+from tests.support.display.stage import DAY_OBS, Stage
 from tests.support.guider import GUIDER_NAME, make_guider_raw, make_stamps
 
 pytestmark = pytest.mark.browser
@@ -38,7 +38,7 @@ def put_guider(stage: Stage) -> int:
     stage.post(1, [result.detector], pipeline="guider")
     job = stage.take(result.detector)
     stage.results.put_result(result)
-    stage.board.complete(job, result.metrics)
+    stage.job_queue.complete(job, result.metrics)
     return result.exposure
 
 

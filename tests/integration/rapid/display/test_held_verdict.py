@@ -7,8 +7,8 @@ from playwright.sync_api import expect
 
 from payloads.verdict.features.detectors import count_pending
 from payloads.verdict.verdict import NotMeasured, UnmeasuredCode, Verdict
-from tests.integration.rapid.display.test_verdict_on_pages import gather
-from tests.unit.rapid.display.test_headline import blurred
+from tests.support.display.headline import blurred
+from tests.support.display.verdict_on_pages import gather
 
 pytestmark = pytest.mark.browser
 
@@ -68,7 +68,7 @@ def test_a_provisional_verdict_warns_and_has_no_action_when_the_final_one_is_ove
     expect(page.locator("#verdict-progress")).to_contain_text("Bad (provisional)")
     expect(page.locator("#seq")).to_have_text("000001")
 
-    monkeypatch.setattr("rapid.display.live.current_exposure.VERDICT_TIMEOUT", timedelta())
+    monkeypatch.setattr("rapid.coordination.verdicts.currency.VERDICT_TIMEOUT", timedelta())
     expect(page.locator("#verdict .word")).to_have_text("Bad (provisional)")
     expect(page.locator("#verdict .advice")).to_be_empty()
 

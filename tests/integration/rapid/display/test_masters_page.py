@@ -10,10 +10,10 @@ from pydantic import SecretStr
 from payloads.verdict.verdict import CauseKind, Judgement, Verdict
 from rapid.definitions.calib_admission import Admission, Standing
 from rapid.stores.results.models import CalibRecord, CalibState
-from tests.integration.rapid.display.sample_night import write_summary
-from tests.integration.rapid.display.stage import DAY_OBS
-from tests.integration.rapid.display.test_observer_pages import make_verdict
-from tests.integration.rapid.display.test_requests_page import TOKEN, RequestServerThread
+from tests.support.display.observer_pages import make_verdict
+from tests.support.display.request_server_thread import RequestServerThread
+from tests.support.display.sample_night import write_summary
+from tests.support.display.stage import DAY_OBS, TOKEN
 
 pytestmark = pytest.mark.browser
 
@@ -95,9 +95,8 @@ def test_masters_are_changed_as_a_group_and_an_invalid_request_shows_its_error(o
         page.get_by_role("button", name="Withdraw these dark calibs").click()
         page.locator("#order-reason").fill("   ")
         page.locator("#order-go").click()
-        expect(page.locator("#master-error")).to_contain_text("give a reason")
+        expect(page.locator("dialog .error")).to_contain_text("give a reason")
         assert states() == ["certified", "certified"]
-        page.get_by_role("button", name="Withdraw these dark calibs").click()
         page.locator("#order-reason").fill("light leak")
         page.locator("#order-go").click()
         expect(page.locator("#masters tr.detail")).not_to_contain_text("certified")
@@ -141,7 +140,7 @@ def test_exposures_are_excluded_manually_and_by_a_previewed_rule(open_page, stag
     page.locator("#order-first").fill(str(DAY_OBS))
     page.locator("#order-reason").fill("light leak")
     page.locator("#order-send").click()
-    expect(page.locator("dialog .error")).to_contain_text("expression")
+    expect(page.locator("#order-expression + .error")).to_contain_text("ends too soon (column 16)")
     page.locator("#order-expression").fill("bias_mean_adu > 5")
     page.locator("#order-send").click()
     expect(page.locator("dialog [role=status]")).to_contain_text("It matches nothing so far")
@@ -157,7 +156,7 @@ def test_a_phone_shows_an_unconfirmed_master_and_a_later_fault_as_such(open_page
     )
     record = CalibRecord(
         calib_id=CALIB, camera=stage.camera.name, detector=4, kind="bias", valid_from=datetime(2026, 11, 20, 20),  # noqa: DTZ001 - TAI
-        version=1, path="b.fits", sha256="b", created_at=datetime.now(UTC), outcome="pass", state=CalibState.REJECTED,
+        version=1, path="b.fits", sha256="b", created_at=datetime.now(UTC), outcome="pass", state=CalibState.UNCONFIRMED,
         inputs=[build.exposure], build_exposure=build.exposure, admission=Admission(standing=Standing.UNCONFIRMED),
     )  # fmt: skip
     stage.results.add_calib(lambda _: record)

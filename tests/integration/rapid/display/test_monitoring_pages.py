@@ -17,13 +17,13 @@ from rapid.stores.nightlog.store import NightLog
 from rapid.stores.results.features import FeatureStore
 from rapid.stores.results.orders.models import SupervisorRecord
 from rapid.stores.results.orders.store import ClusterOrderStore
-from tests.integration.rapid.display.sample_night import (
+from tests.support.display.sample_night import (
     write_bias,
     write_sample_night,
     write_summary,
     write_sweep_point,
 )
-from tests.integration.rapid.display.stage import DAY_OBS, TOKEN, Stage, serve_display
+from tests.support.display.stage import DAY_OBS, TOKEN, Stage, serve_display
 from tests.support.features import make_features
 from tests.support.waiting import TIMEOUT_S
 
@@ -58,13 +58,15 @@ def order_runner(stage: Stage) -> Iterator[None]:
     async def main() -> None:
         state["stop"] = (asyncio.get_running_loop(), asyncio.current_task())
         async with asyncio.timeout(TIMEOUT_S):
-            board = AsyncJobQueue(stage.settings.redis_url, stage.camera.name)
+            job_queue = AsyncJobQueue(stage.settings.redis_url, stage.camera.name)
             try:
-                await board.load()
+                await job_queue.load_lua_functions()
                 ready.set()
-                await ClusterOrderRunner(LeaderContext(stage.camera, board, stage.results), poll_interval_s=1.0).run()
+                await ClusterOrderRunner(
+                    LeaderContext(stage.camera, job_queue, stage.results), poll_interval_s=1.0
+                ).run()
             finally:
-                await board.close()
+                await job_queue.close()
 
     def run() -> None:
         try:
@@ -114,10 +116,10 @@ def test_a_new_sweep_point_appears_without_a_reload(open_page, stage, url):
     expect(page.locator("#sweep")).to_have_attribute("data-points", "5")
     key = stage.post(20, [3], image_type="focus")
     stage.finish([3])
-    job = stage.board.next_gather("gather-1", timeout_s=TIMEOUT_S)
+    job = stage.job_queue.next_gather("gather-1", timeout_s=TIMEOUT_S)
     assert job is not None
     write_sweep_point(stage, 20, 0.14, has_fit=True)
-    stage.board.complete_gather(job, {"day_obs": DAY_OBS, "products": {}})
+    stage.job_queue.complete_gather(job, {"day_obs": DAY_OBS, "products": {}})
     expect(page.locator("#sweep")).to_have_attribute("data-points", "6")
     assert key.exposure_id == EXPOSURE + 20
 
@@ -167,6 +169,35 @@ def test_failing_amps_are_named_and_what_was_not_measured_looks_different(open_p
     expect(noise.locator('td[data-outcome="pass"]').first).to_have_text("5.50")
 
 
+def test_the_problems_and_the_failing_amp_are_in_view(open_page, shared_url):
+    page = open_and_wait(open_page, f"{shared_url}/calibrations?detector=0")
+    page.set_viewport_size({"width": 1280, "height": 800})
+    assert page.locator("#subjects td.wrap", has_text="amplifier").bounding_box()["width"] > 400
+    expect(page.locator("#detail thead th").nth(3)).to_have_text("C03")
+    expect(page.locator("#detail tbody tr").first).to_contain_text("expected noise")
+
+
+def test_a_slow_answer_does_not_show_another_exposures_tests(open_page, shared_url):
+    page = open_and_wait(open_page, f"{shared_url}/calibrations")
+    expect(page.locator("#failing")).to_contain_text("C03")
+    held = []
+    page.route(f"**/matrix/{EXPOSURE + 11}/*", lambda route: held.append(route))
+    rows = page.locator("#subjects tbody button")
+    with page.expect_request(f"**/matrix/{EXPOSURE + 11}/*"):
+        rows.last.click()
+    with page.expect_event("requestfailed", lambda request: f"/matrix/{EXPOSURE + 11}/" in request.url):
+        rows.first.click()  # This cancels the request that is held.
+    expect(page.locator("#plane-note")).not_to_contain_text("reading")
+    expect(page.locator("#failing")).to_contain_text("C03")
+
+
+def test_the_build_suggests_no_failed_exposure(open_page, shared_url):
+    page = open_and_wait(open_page, f"{shared_url}/calibrations")
+    expect(page.locator("#subjects tbody tr")).to_have_count(2)
+    page.locator("#build").click()
+    expect(page.locator("#order-exposures")).to_have_value("000011")
+
+
 def test_another_exposure_and_test_can_be_selected_by_url(open_page, shared_url):
     page = open_and_wait(open_page, f"{shared_url}/calibrations?of={EXPOSURE + 11}:bias")
     expect(page.locator("#failing")).to_contain_text("No amplifier failed.")
@@ -187,10 +218,10 @@ def test_a_bias_that_arrives_joins_the_list(open_page, stage, url):
     expect(page.locator("#subjects tbody tr")).to_have_count(2)
     stage.post(21, [3], image_type="bias", pipeline="bias")
     stage.finish([3])
-    job = stage.board.next_gather("gather-1", timeout_s=TIMEOUT_S)
+    job = stage.job_queue.next_gather("gather-1", timeout_s=TIMEOUT_S)
     assert job is not None
     write_bias(stage, 21, is_bad=False)
-    stage.board.complete_gather(job, {"day_obs": DAY_OBS, "products": {}})
+    stage.job_queue.complete_gather(job, {"day_obs": DAY_OBS, "products": {}})
     expect(page.locator("#subjects tbody tr")).to_have_count(3)
 
 
@@ -234,9 +265,9 @@ def test_commands_need_a_token(open_page, stage, url):
     page = open_and_wait(open_page, f"{url}/cluster", may_complain=True)
     page.get_by_role("button", name="Discard").click()
     page.locator("#order-go").click()
-    page.get_by_role("button", name="Cancel").click()
-    expect(page.locator("#order-error")).to_contain_text("require a token")
-    assert len(stage.board.dead_letters(10)) == 1
+    page.locator("dialog:has([type=password])").get_by_role("button", name="Cancel").click()
+    expect(page.locator("dialog:has(#order-go) .error")).to_contain_text("require a token")
+    assert len(stage.job_queue.dead_letters(10)) == 1
     assert ClusterOrderStore(stage.results.engine).recent(stage.camera.name) == []
 
 
@@ -389,11 +420,6 @@ def test_keyboard_shortcuts_switch_between_pages(open_page, shared_url):
         page.keyboard.press(key)
         page.wait_for_url(path if key != "f" else re.compile(r"/focus"))
         expect(page.locator("#live")).to_have_text("live")
-
-
-def test_the_former_url_of_the_cluster_page_redirects(shared_url):
-    response = httpx.get(f"{shared_url}/system", timeout=TIMEOUT_S)
-    assert (response.status_code, response.headers["location"]) == (308, "/cluster")
 
 
 def test_an_empty_store_has_empty_pages(open_page, make_stage, serve):

@@ -10,8 +10,8 @@ from pydantic import SecretStr
 
 from rapid.stores.nightlog.models import Flag
 from rapid.stores.nightlog.store import NightLog
-from tests.integration.rapid.display.stage import DAY_OBS, TOKEN
 from tests.support.browser import wait_for_story
+from tests.support.display.stage import DAY_OBS, TOKEN
 from tests.support.waiting import TIMEOUT_S
 
 pytestmark = pytest.mark.browser

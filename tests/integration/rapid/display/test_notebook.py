@@ -10,8 +10,8 @@ import pytest
 from rapid.client.tables import DataError, RapidData
 from rapid.errors import NotFoundError
 from rapid.stores.nightlog.store import NightLog
-from tests.integration.rapid.display.sample_night import write_sample_night
-from tests.integration.rapid.display.stage import DAY_OBS
+from tests.support.display.sample_night import write_sample_night
+from tests.support.display.stage import DAY_OBS
 from tests.support.paths import ROOT
 from tests.support.waiting import TIMEOUT_S
 

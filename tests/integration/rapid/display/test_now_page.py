@@ -9,8 +9,8 @@ from playwright.sync_api import expect
 from payloads.focal_plane.sky_angles import find_zenith_direction
 from rapid.job_queue.models import EventKind
 from rapid.stores.results.models import DetectorState, DetectorStatus, QuarantineRecord
-from tests.integration.rapid.display.sample_night import write_summary
-from tests.integration.rapid.display.stage import DAY_OBS, serve_display
+from tests.support.display.sample_night import write_summary
+from tests.support.display.stage import DAY_OBS, serve_display
 from tests.support.waiting import TIMEOUT_S, wait_until
 
 SEQ_NUM_PATTERN = re.compile(r"^\d{6}$")
@@ -101,7 +101,7 @@ def test_a_transient_error_is_shown_while_the_detector_waits(open_page, stage, u
     page = open_page(url)
     stage.post(1, [0])
     error = {"code": "store_unavailable", "message": "No space left on device", "retry": "later"}
-    stage.board.fail(stage.take(0), error)
+    stage.job_queue.fail(stage.take(0), error)
     expect(page.locator("#verdict")).to_contain_text("1 CCD is not processed yet")
     expect(page.locator("#verdict")).to_contain_text("No space left on device")
 
@@ -178,7 +178,7 @@ def quarantine(stage, seq_num: int, detector: int) -> None:
         **fields,
     )
     stage.results.put_quarantine(record)
-    stage.board.publish(EventKind.RAW_QUARANTINED, data=fields)
+    stage.job_queue.publish(EventKind.RAW_QUARANTINED, data=fields)
 
 
 @pytest.mark.browser

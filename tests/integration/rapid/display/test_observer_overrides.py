@@ -6,10 +6,10 @@ from playwright.sync_api import expect
 from pydantic import SecretStr
 
 from payloads.verdict.verdict import Judgement, Verdict
-from tests.integration.rapid.display.sample_night import write_summary
-from tests.integration.rapid.display.stage import make_jpeg
+from tests.support.display.headline import blurred
+from tests.support.display.sample_night import write_summary
+from tests.support.display.stage import make_jpeg
 from tests.support.waiting import TIMEOUT_S
-from tests.unit.rapid.display.test_headline import blurred
 
 
 @pytest.mark.browser

@@ -8,14 +8,15 @@ import pytest
 from playwright.sync_api import expect
 from pydantic import SecretStr
 
-from payloads.verdict.models import Cause, CauseKind, Evidence
-from payloads.verdict.verdict import Check, Judgement, Verdict
+from payloads.verdict.models import CauseKind
+from payloads.verdict.verdict import Judgement
 from rapid.stores.alerts.models import AlertCondition
 from rapid.stores.alerts.night_state import NightStateChange, NightStateStore
 from rapid.stores.alerts.store import AlertStore, start_of_observing_day
 from rapid.stores.nightlog.store import NightLog
-from tests.integration.rapid.display.sample_night import write_summary
-from tests.integration.rapid.display.stage import DAY_OBS, TOKEN, make_jpeg
+from tests.support.display.observer_pages import make_verdict
+from tests.support.display.sample_night import write_summary
+from tests.support.display.stage import DAY_OBS, TOKEN, make_jpeg
 from tests.support.waiting import TIMEOUT_S
 
 pytestmark = pytest.mark.browser
@@ -24,21 +25,9 @@ CLOUD, DEFOCUS, SWEEP, DEAD_AMPLIFIER = 3, 5, 6, 8
 HALF_DAY = timedelta(hours=12)
 
 
-def make_verdict(kind: CauseKind | None, fwhm: float, transparency: float, **fields) -> Verdict:
-    def check(name, value, limit, *, is_upper):
-        judgement = Judgement.BAD if (value > limit) is is_upper else Judgement.GOOD
-        return Check(requirement=name, title=name, value=value, limit=limit, is_upper=is_upper, judgement=judgement)
-
-    checks = check("image_quality", fwhm, 1.2, is_upper=True), check("transparency", transparency, 0.75, is_upper=False)
-    if kind is None:
-        return Verdict(judgement=Judgement.GOOD, checks=checks)
-    cause = Cause(kind=kind, text=kind.value, evidence=(Evidence(what="size", value=1.0),), **fields)
-    reason = "A reason of the usual length, since 05:53 UTC: FWHM 1.65″ (limit 1.10″), 1.3″ of it from defocus."
-    return Verdict(judgement=Judgement.BAD, reason=reason, advice="Do this.", causes=(cause,), checks=checks)
-
-
 def write_night(stage, last_seq_num: int) -> None:
     """Write a night with cloud, a defocus, a frame of a focus sweep, the correction, and a dead amplifier."""
+    stage.pretend_to_run()
     stage.products.put("mosaic.jpg", make_jpeg(1), content_type="image/jpeg")
     kinds = {CLOUD: CauseKind.CLOUDS, DEFOCUS: CauseKind.FOCUS, DEAD_AMPLIFIER: CauseKind.DEAD_AMPS}
     for seq_num in range(1, last_seq_num + 1):

@@ -7,8 +7,8 @@ import httpx
 import pytest
 
 from rapid.stores.exclusions.bad_exposures import BadExposureStore
+from tests.support.stores.hindsight import CAMERA, DAY_OBS, expose
 from tests.support.waiting import TIMEOUT_S, wait_until
-from tests.unit.rapid.stores.nightlog.test_hindsight import CAMERA, DAY_OBS, expose
 
 
 @pytest.mark.parametrize("is_newest_night", [True, False])

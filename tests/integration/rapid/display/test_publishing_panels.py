@@ -7,11 +7,11 @@ import httpx
 import pytest
 from playwright.sync_api import expect
 
-from rapid.board.publishing.status import DestinationStatus, PublishStatus, SentRow, UndeliveredMessage
-from rapid.board.publishing.store import put_sent, put_status
+from rapid.coordination.publishing.status import DestinationStatus, PublishStatus, SentRow, UndeliveredMessage
+from rapid.coordination.publishing.store import put_sent, put_status
 from rapid.stores.nightlog.models import Flag
 from rapid.stores.nightlog.store import NightLog
-from tests.integration.rapid.display.stage import DAY_OBS, sky_metrics
+from tests.support.display.stage import DAY_OBS, sky_metrics
 from tests.support.waiting import TIMEOUT_S, wait_until
 
 EXPOSURE = DAY_OBS * 100_000 + 1
@@ -22,11 +22,11 @@ def put_publish_status(stage, *destinations, **fields) -> None:
     status = PublishStatus(
         name="publish.here",
         camera=stage.camera.name,
-        at_ms=stage.board.now_ms(),
+        at_ms=stage.job_queue.now_ms(),
         destinations=list(destinations),
         **fields,
     )
-    stage.board.connection.run(put_status(stage.board.prefix, status))
+    stage.job_queue.connection.run(put_status(stage.job_queue.prefix, status))
 
 
 def publishing(url: str) -> dict | None:
@@ -81,7 +81,7 @@ def test_the_gantt_has_bars_for_plots_and_publishing(open_page, stage, url):
     row = SentRow(
         destination="rubintv", exposure=EXPOSURE, pipeline="quicklook", version=1, begin_ms=ms + 10, end_ms=ms + 400
     )
-    stage.board.connection.run(put_sent(stage.board.prefix, DAY_OBS, [row]))
+    stage.job_queue.connection.run(put_sent(stage.job_queue.prefix, DAY_OBS, [row]))
     lanes = httpx.get(f"{url}/api/exposures/{EXPOSURE}/timeline", timeout=TIMEOUT_S).raise_for_status().json()["lanes"]
     bars = [bar for lane in lanes if lane["name"] == "gather quicklook v1" for bar in lane["bars"]]
     assert [bar["kind"] for bar in bars] == ["gather", "plots", "publish"]

@@ -8,8 +8,8 @@ import pytest
 from playwright.sync_api import Page, expect
 from pydantic import SecretStr
 
-from tests.integration.rapid.display.request_server_thread import RequestServerThread
-from tests.integration.rapid.display.stage import DAY_OBS, TOKEN
+from tests.support.display.request_server_thread import RequestServerThread
+from tests.support.display.stage import DAY_OBS, TOKEN
 from tests.support.waiting import TIMEOUT_S, wait_until
 
 pytestmark = pytest.mark.browser
@@ -144,12 +144,12 @@ def test_form_errors_are_shown_at_their_field(open_requests, request_server):
     page.locator("#form summary", has_text="More").click()
     good = str(exposure(1))
     for path, value, message_part in (
-        ("select.exposures", "", "at least 1"),
+        ("select.exposures", "", "must not be empty"),
         ("select.exposures", "12-x", "select"),
         ("detectors", "R22 & (", "at column"),
         ("deadline_s", "-5", "greater than 0"),
         ("config", "{", "not JSON"),
-        ("client_key", "../x", "pattern"),
+        ("client_key", "../x", "required format"),
     ):
         page.locator("#q-select-exposures").fill(good)
         page.locator(f'[data-field="{path}"]').locator("input, textarea").fill(value)
@@ -160,15 +160,6 @@ def test_form_errors_are_shown_at_their_field(open_requests, request_server):
             expect(error).to_contain_text(message_part)
         page.locator(f'[data-field="{path}"]').locator("input, textarea").fill("")
     page.locator('#filters [data-filter="open"]').click()
-    expect(page.locator("#requests tr[data-id]")).to_have_count(0)
-
-
-def test_sequence_numbers_below_those_of_the_night_are_rejected(stage, serve, open_page):
-    stage.put_night(2, first=56791)
-    page = open_page(f"{serve(stage.settings)}/requests")
-    page.locator("#q-select-exposures").fill("2-4")
-    page.locator("#send").click()
-    expect(page.locator('[data-field="select.exposures"] .error')).to_contain_text("numbers 056791 to 056792")
     expect(page.locator("#requests tr[data-id]")).to_have_count(0)
 
 

@@ -6,55 +6,21 @@ from datetime import UTC, datetime
 import httpx
 import pytest
 from playwright.sync_api import expect
-from pydantic import SecretStr
 from typer.testing import CliRunner
 
 from payloads.verdict.verdict import Judgement, LimitedQuantity
 from rapid.cli import app
 from rapid.job_queue.client import JobQueue
 from rapid.job_queue.models import BatchKey, BatchSpec, EventKind
-from rapid.judging.verdicts import judge_summary
-from rapid.stores.nightlog.models import collect_overrides
 from rapid.stores.nightlog.store import NightLog
 from rapid.stores.results.observer_limits import ObserverLimitStore
 from rapid.stores.results.settling_lease import SettlingLease
-from tests.integration.rapid.display.sample_night import write_summary
-from tests.integration.rapid.display.stage import DAY_OBS, TOKEN
-from tests.support.features import make_features
+from tests.support.display.review import FIRST, expose, read_grades
+from tests.support.display.review import stage as stage
+from tests.support.display.review import url as url
+from tests.support.display.sample_night import write_summary
+from tests.support.display.stage import DAY_OBS, TOKEN
 from tests.support.waiting import TIMEOUT_S
-
-FIRST = DAY_OBS * 100_000
-FWHMS = (1.0, 1.02, 1.04, 1.01, 1.03, 1.05, 1.0, 1.02, 1.2, 1.22, 1.24, 1.26)
-"""The last four are soft, but within the packaged limit."""
-
-
-def expose(stage, seq_num, fwhm, dimming=0.0, **setup):
-    summary = write_summary(stage, seq_num, metrics={"psf_fwhm_arcsec_median": fwhm})
-    features = make_features(
-        seq_num, fwhm=fwhm, dimming=dimming, setup={"camera": "LATISS", "pixel_arcsec": 0.1} | setup
-    )
-    features = features.model_copy(update={"exposure_id": summary.exposure, "day_obs": DAY_OBS})
-    verdict = judge_summary(summary, stage.results, features=features)
-    stage.results.add_to_summary(summary, verdict=verdict)
-    return verdict
-
-
-@pytest.fixture
-def stage(make_stage):
-    stage = make_stage("LATISS")
-    for seq_num, fwhm in enumerate(FWHMS, 1):
-        expose(stage, seq_num, fwhm)
-    return stage
-
-
-@pytest.fixture
-def url(stage, serve):
-    return serve(stage.settings.model_copy(update={"token": SecretStr(TOKEN)}))
-
-
-def read_grades(stage):
-    overrides = collect_overrides(NightLog(stage.results.engine).entries("LATISS"))
-    return {exposure_id - FIRST: grade.value for exposure_id, grade in overrides.items()}
 
 
 def accept_limit(stage):
@@ -91,7 +57,9 @@ def test_keys_grade_and_undo_and_a_suggested_limit_applies_only_when_accepted(op
     cards.nth(3).click(modifiers=["Shift"])
     page.keyboard.press("b")
     expect(page.locator(".star-card[data-mark=bad]")).to_have_count(3)
-    expect(page.locator("#limit-suggestion")).to_contain_text(re.compile("FWHM.* would reject 4 of 12 exposures"))
+    expect(page.locator("#limit-suggestion")).to_contain_text(
+        re.compile("FWHM.* would make 1 Bad: 4 of 12 exposures would be Bad, 3 now")
+    )
     assert {entry.author for entry in NightLog(stage.results.engine).entries("LATISS")} == {"ann (token)"}
     assert count_bad(url) == 3
     page.get_by_role("button", name="Try it").click()
@@ -151,9 +119,13 @@ def test_the_page_shows_unsaved_grades_and_asks_before_it_is_left(open_page, sta
     expect(page.locator("#count")).to_have_text("12")
     page.evaluate("""() => {
         const send = fetch;
-        window.fetch = (address, options) => options?.method !== "POST" || window.fail
-            ? send(address, options)
-            : new Promise((_, reject) => { window.fail = () => reject(new Error("no connection")); });
+        const failure = new Promise((_, reject) => { window.fail = () => reject(new Error("no connection")); });
+        let firstKey;  // The page sends a change again under the same key.
+        window.fetch = (address, options) => {
+            const key = new Headers(options?.headers).get("Idempotency-Key");
+            firstKey ??= key;
+            return key && key === firstKey && !window.isMended ? failure : send(address, options);
+        };
     }""")
     for key in ("ArrowDown", "b", "b"):
         page.keyboard.press(key)
@@ -162,6 +134,7 @@ def test_the_page_shows_unsaved_grades_and_asks_before_it_is_left(open_page, sta
 
     page.evaluate("fail()")
     expect(page.locator("#review output")).to_have_text("000011 graded Bad · ✕ Grade again: 000012")
+    page.evaluate("window.isMended = true")
     for key in ("ArrowUp", "ArrowUp", "b"):
         page.keyboard.press(key)
     expect(page.locator("#review output")).to_have_text("000012 graded Bad")
@@ -232,7 +205,7 @@ def test_a_dragged_limit_rejects_as_many_as_it_said_and_shift_selects_a_period(o
     expect(page.locator("#count")).to_have_text("12")
     page.locator("#limit-open").click()
     effect = page.locator("#limit-trial output")
-    expect(effect).to_contain_text(re.compile("would reject [12] of 12"))
+    expect(effect).to_contain_text(re.compile("[12] of 12 exposures would be Bad, 0 now"))
     box = page.locator("#timeline").bounding_box()
 
     def drag(start, end):
@@ -242,7 +215,7 @@ def test_a_dragged_limit_rejects_as_many_as_it_said_and_shift_selects_a_period(o
         page.mouse.up()
 
     drag((0.5, 0.45), (0.5, 0.62))
-    expect(effect).to_have_text("would reject 4 of 12 exposures")
+    expect(effect).to_contain_text("4 of 12 exposures would be Bad, 0 now")
     expect(page.locator("tr[data-rejected]")).to_have_count(4)
     assert count_bad(url) == 0
     page.get_by_role("button", name="Apply to this and later nights").click()
@@ -260,7 +233,7 @@ def test_the_back_button_shows_the_grades_of_a_new_limit(open_page, url):
     expect(page.locator("#count")).to_have_text("12")
     bad = page.locator("td.grade [data-mark=bad]")
     page.locator("#limit-open").click()
-    expect(page.locator("#limit-trial output")).to_contain_text(re.compile("would reject [12] of 12"))
+    expect(page.locator("#limit-trial output")).to_contain_text(re.compile("[12] of 12 exposures would be Bad, 0 now"))
     page.get_by_role("button", name="Apply to this and later nights").click()
     expect(bad.first).to_be_visible()
 
@@ -336,3 +309,25 @@ def test_the_question_for_a_name_does_not_take_the_keys_that_grade(open_page, st
     expect(page.locator("#review output")).to_contain_text("graded Usable")
     authors = sorted(entry.author for entry in NightLog(stage.results.engine).entries("LATISS"))
     assert authors == ["Night observer (token)", "observer", "observer", "observer"]
+
+
+@pytest.mark.browser
+def test_a_double_click_saves_once_and_a_wrong_token_is_named(open_page, stage, url):
+    page = open_page(f"{url}/log/{DAY_OBS}", may_complain=True)
+    page.locator("#enter-token").click()
+    for token in ("wrong", TOKEN):
+        page.locator("#token-name").fill("ann")
+        page.locator("#token").fill(token)
+        page.keyboard.press("Enter")
+        expect(page.get_by_text("signed in" if token == TOKEN else "This is not a token")).to_be_visible()
+
+    saved = page.evaluate(
+        """async (dayObs) => {
+          const { change } = await import(document.querySelector("script[type=module]").src.replace(/pages.*/, "shared/access.js"));
+          const save = (text) => change("POST", "/api/log", { day_obs: dayObs, text });
+          return [...(await Promise.all([save("wind"), save("wind")])), await save("cloud"), await save("wind")];
+        }""",
+        DAY_OBS,
+    )
+    assert [entry.text for entry in NightLog(stage.results.engine).entries("LATISS")] == ["wind", "cloud", "wind"]
+    assert saved[0] == saved[1]

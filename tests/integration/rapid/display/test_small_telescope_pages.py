@@ -9,13 +9,14 @@ from playwright.sync_api import expect
 from payloads.verdict.models import CauseKind
 from payloads.verdict.verdict import Verdict
 from rapid.base.runtime.progress import Stage, StageReport
-from rapid.board.health.reports import Check, ProcessReport, put_report, put_reports
+from rapid.coordination.health.reports import DependencyCheck, ProcessReport, put_report, put_reports
 from rapid.stores.results.imported import ImportedStore
 from rapid.stores.results.models import IMPORTED_PIPELINE
-from tests.integration.rapid.display.sample_night import write_bias, write_summary
-from tests.integration.rapid.display.stage import DAY_OBS
-from tests.integration.rapid.display.test_observer_pages import make_verdict
+from tests.support.display.observer_pages import make_verdict
+from tests.support.display.sample_night import write_bias, write_summary
+from tests.support.display.stage import DAY_OBS
 from tests.support.waiting import TIMEOUT_S
+from tests.support.worker_judge import judge
 
 pytestmark = pytest.mark.browser
 
@@ -95,7 +96,7 @@ def test_an_imported_night_is_marked_and_has_goals_and_a_last_hour_but_no_image(
     expect(page.get_by_role("dialog")).to_contain_text("You can read this display, but not change anything on it.")
     expect(page.locator("#observer span")).to_have_text("Your grade")
     report = StageReport(Stage.DELIVERY, 10.0, "alert receiver 1 (ntfy)", "refused")
-    stage.board.execute(put_reports, "a test", [report], ttl_s=600)
+    stage.job_queue.execute(put_reports, "a test", [report], ttl_s=600)
     expect(page.locator("#sources")).to_contain_text("Alerts do not reach receiver 1 (ntfy) (refused).")
     page.goto(f"{url}/exposure/{DAY_OBS}00004")
     expect(page.locator(".viewer")).to_be_hidden()
@@ -113,9 +114,12 @@ def test_the_date_of_the_file_names_leads_to_their_night(stage, serve):
 
 
 def test_cluster_names_the_one_process_that_fails(open_page, stage, url):
+    reports = []
     for host, error in (("north", ""), ("south", "permission denied"), ("east", "")):
-        checks = {"products": Check(error=error, first_s=300.0, last_s=0.0)}
+        checks = {"products": DependencyCheck(error=error, first_s=300.0, last_s=0.0)}
         report = ProcessReport(process=f"worker-{host}", role="worker", host=host, checks=checks, ttl_s=600)
-        stage.board.execute(put_report, report)
+        stage.job_queue.execute(put_report, report)
+        reports.append(report)
+    judge(stage.job_queue, reports)
     page = open_page(f"{url}/cluster", width=1366, height=768)
     expect(page.locator("#odd-processes")).to_have_text(re.compile(r"^The process worker-south on south [^.]*denied"))

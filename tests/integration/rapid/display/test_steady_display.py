@@ -12,16 +12,16 @@ from payloads.verdict.verdict import Judgement, Verdict
 from rapid.stores.alerts.models import Order, Resolution
 from rapid.stores.alerts.store import AlertStore
 from rapid.stores.nightlog.store import NightLog
-from tests.integration.rapid.display import test_review
-from tests.integration.rapid.display.stage import DAY_OBS, TOKEN
-from tests.integration.rapid.display.test_alert_bar import BAD, raise_alerts
-from tests.integration.rapid.display.test_review import FIRST, expose, read_grades
-from tests.integration.rapid.display.test_verdict_on_pages import gather
-from tests.integration.rapid.publish.alerts.test_orders import make_defocus
+from tests.support.alerts.orders import make_defocus
+from tests.support.display.alert_bar import BAD, raise_alerts
+from tests.support.display.review import FIRST, expose, read_grades
+from tests.support.display.review import stage as stage
+from tests.support.display.review import url as url
+from tests.support.display.stage import DAY_OBS, TOKEN
+from tests.support.display.verdict_on_pages import gather
 
 pytestmark = pytest.mark.browser
 
-stage, url = test_review.stage, test_review.url
 
 READ_COLOURS = """async ([good, bad]) => {
   const { ColourScale } = await import("/static/js/shared/colours.js");
@@ -71,11 +71,12 @@ def test_the_banner_gives_no_order_that_was_acknowledged(open_page, stage, url):
         changes = {"text": f"Defocus. Action: {action.text}", "action": action.text, "exposure_id": FIRST + seq_num}
         return BAD.model_copy(update=changes | {"orders": (Order(**dict(action)),)})
 
+    stage.pretend_to_run()
     page = open_page(f"{url}/#token={TOKEN}")
     advice, notes = page.locator("#verdict .advice"), page.locator("#verdict-missing")
     raise_alerts(stage, defocus(13, 60))
     expect(advice).to_contain_text("+60 µm")
-    page.get_by_role("button", name="Acknowledge").click()
+    page.locator("#alerts").get_by_role("button", name="Acknowledge").click()
     expect(advice).to_be_empty()
 
     repeated = defocus(14, 61)  # The alert follows a moment later, or not at all if the exposure is Usable.

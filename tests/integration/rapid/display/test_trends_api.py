@@ -9,7 +9,7 @@ from pydantic import SecretStr
 
 from rapid.stores.trends.search import TrendSearch
 from replay.simulated.trends import METRICS, list_channels, load_arrays, simulate
-from tests.integration.rapid.display.stage import TOKEN
+from tests.support.display.stage import TOKEN
 from tests.support.records import make_result
 from tests.support.waiting import TIMEOUT_S
 
@@ -44,7 +44,7 @@ def test_trends_are_read_without_a_token_and_alarms_are_acknowledged_with_one(ur
     assert (view["detector_name"], len(series["exposures"]), len(series["amps"])) == (name, 51, 16)
     (alarm,) = [item for item in view["alarms"] if item["kind"] == "step"]
     assert (alarm["onset_day"], alarm["detector_name"], alarm["state"]) == (20261011, name, "open")
-    assert alarm["text"].startswith(f"{name}/{alarm['amp']}: mean_e (bias) jumped by +")
+    assert alarm["text"].startswith(f"{name}/{alarm['amp']}: Mean pixel value in biases jumped by +")
     drift = get(url, "map?metric=mean_e")
     assert len(drift["detectors"]) == 9
     assert drift["detectors"]["0"]["amps"][alarm["amp"]]["change"] == pytest.approx(1.0, abs=0.2)

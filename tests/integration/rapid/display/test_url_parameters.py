@@ -7,8 +7,8 @@ import httpx
 import pytest
 from playwright.sync_api import expect
 
-from tests.integration.rapid.display.sample_night import write_summary
-from tests.integration.rapid.display.stage import DAY_OBS
+from tests.support.display.sample_night import write_summary
+from tests.support.display.stage import DAY_OBS
 from tests.support.waiting import TIMEOUT_S
 
 
@@ -31,7 +31,7 @@ def read_banner(address: str) -> tuple[str, str | None]:
 
 def test_every_page_reports_its_invalid_url_parameters(shared_url):
     exposure = DAY_OBS * 100_000 + 5
-    pages = ["now", "night", f"exposure/{exposure}", "control", "requests", "focus", "cluster", "system", "cameras", "calibrations",
+    pages = ["now", "night", f"exposure/{exposure}", "control", "requests", "focus", "cluster", "cameras", "calibrations",
              "campaigns", "log", f"log/{DAY_OBS}"]  # fmt: skip
     for page in pages:
         banner, corrected = read_banner(f"{shared_url}/{page}?panl=mosaic&tab=%3Cb%3E")

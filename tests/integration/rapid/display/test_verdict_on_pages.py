@@ -12,25 +12,17 @@ from playwright.sync_api import expect
 
 from payloads.verdict.models import Cause, CauseKind, Evidence
 from payloads.verdict.verdict import Check, Judgement, NotMeasured, UnmeasuredCode, Verdict
-from rapid.cli.status.advice import word_verdict
-from rapid.cli.status.command import _read_newest_exposure
 from rapid.client import RapidClient
 from rapid.display.live.follower import EventFollower
 from rapid.display.settings import CameraLocations
 from rapid.stores.results.models import DetectorState, DetectorStatus
-from tests.integration.rapid.display.sample_night import write_summary
-from tests.integration.rapid.display.stage import make_jpeg, sky_metrics, wait_until_started
+from tests.support.current_verdicts import word_current_verdict
+from tests.support.display.headline import blurred
+from tests.support.display.request_server_thread import RequestServerThread
+from tests.support.display.sample_night import write_summary, write_sweep_point
+from tests.support.display.stage import DAY_OBS, make_jpeg, sky_metrics, wait_until_started
+from tests.support.display.verdict_on_pages import gather
 from tests.support.waiting import TIMEOUT_S
-from tests.unit.rapid.display.test_headline import blurred
-
-
-def gather(stage, verdict: Verdict):
-    """Make the summary that is due, with the given verdict."""
-    reported = stage.make_summary
-    stage.make_summary = lambda job: reported(job).model_copy(update={"verdict": verdict})
-    summary = stage.gather()
-    stage.make_summary = reported
-    return summary
 
 
 @pytest.mark.browser
@@ -57,7 +49,36 @@ def test_a_verdict_appears_large_and_a_click_shows_its_evidence(open_page, stage
 
 
 @pytest.mark.browser
+def test_wide_stars_within_a_loose_limit_are_not_called_in_focus(open_page, stage, url):
+    stage.pretend_to_run()
+    wide = blurred().checks[0].model_copy(update={"value": 1.6, "limit": 3.0, "baseline": 0.8, "judgement": "good"})
+    stage.post(1)
+    stage.finish(range(9))
+    gather(stage, Verdict(judgement=Judgement.GOOD, checks=(Check.model_validate(dict(wide)),)))
+    expect(open_page(f"{url}/focus").locator("#defocus")).to_contain_text(
+        "wider than usual, although within your limit"
+    )
+
+
+@pytest.mark.browser
+def test_the_move_after_a_sweep_of_the_hexapod_can_be_acknowledged_on_the_page_focus(open_page, stage, url):
+    stage.pretend_to_run()
+    for seq_num, z_mm in enumerate((-0.1, -0.05, 0.0, 0.05), 1):
+        write_sweep_point(stage, seq_num, z_mm, has_fit=False)
+    stage.post(5, [3], image_type="focus")
+    stage.finish([3])
+    job = stage.job_queue.next_gather("gather-1", timeout_s=TIMEOUT_S)
+    write_sweep_point(stage, 5, 0.1, has_fit=True, verdict=Verdict(judgement=Judgement.GOOD))
+    stage.job_queue.complete_gather(job, {"day_obs": DAY_OBS, "products": {}})
+
+    page = open_page(f"{url}/focus")
+    expect(page.locator("#advice")).to_have_text("Set the focus to +0.020 mm.")
+    expect(page.locator("#acknowledge-move")).to_be_visible()
+
+
+@pytest.mark.browser
 def test_the_next_exposure_turns_advice_into_history_on_open_pages_and_in_the_terminal(open_page, stage, url):
+    stage.pretend_to_run()
     evidence = (Evidence(what="blur", value=0.2),)
     wind = Cause(kind=CauseKind.WIND_SHAKE, variant="shake", text="wind", advice="Turn away.", evidence=evidence)
     verdict = blurred().model_copy(update={"causes": (*blurred().causes, wind)})
@@ -68,7 +89,7 @@ def test_the_next_exposure_turns_advice_into_history_on_open_pages_and_in_the_te
     focus = open_page(f"{url}/focus")
     for box in (exposure.locator("#verdict"), focus.locator("#defocus")):
         expect(box).to_contain_text(re.compile("Move the camera hexapod.*Turn away", re.DOTALL))
-    assert "Action: Move" in word_verdict(verdict, summary, stage.results)
+    assert "Action: Move" in word_current_verdict(summary, stage.results)
 
     sharp = blurred().checks[0].model_copy(update={"value": 0.8, "judgement": Judgement.GOOD})
     stage.post(2)
@@ -81,7 +102,7 @@ def test_the_next_exposure_turns_advice_into_history_on_open_pages_and_in_the_te
     expect(exposure.locator("#verdict-missing li")).to_have_text(["Also: Wind."])
     expect(exposure.locator("#evidence")).to_contain_text("The advice at the time was “Turn away.”")
     expect(exposure.locator("#evidence .todo")).to_have_count(0)
-    assert word_verdict(verdict, summary, stage.results).endswith(f"at the time was “{verdict.advice} Turn away.”")
+    assert word_current_verdict(summary, stage.results).endswith(f"at the time was “{verdict.advice} Turn away.”")
 
 
 @pytest.mark.browser
@@ -120,7 +141,7 @@ def test_the_explanation_of_a_bad_exposure_leaves_its_picture_in_view(open_page,
 
 @pytest.mark.browser
 def test_the_warning_that_no_worker_runs_appears_and_clears(open_page, stage, url):
-    stage.board.acquire_leadership("head-1", ttl_ms=600_000)
+    stage.job_queue.acquire_leadership("head-1", ttl_ms=600_000)
     page = open_page(url)
     expect(page.locator("#verdict .word")).to_have_text("No image yet")
     expect(page.locator("#verdict .reason")).to_have_text("No worker is running: nothing will be processed.")
@@ -182,7 +203,7 @@ def test_a_script_gets_a_provisional_verdict_only_at_its_timeout(stage):
             not_measured=(NotMeasured(code=UnmeasuredCode.PENDING_DETECTORS, what="Remaining CCDs", why="5 of 9"),),
         ),
     )
-    with RapidClient(stage.settings.redis_url, stage.camera.name) as client:
+    with RequestServerThread(stage), RapidClient(stage.settings.redis_url, stage.camera.name) as client:
         assert client.next_verdict(2026112000001, timeout_s=0.2).word == "Checking (provisional)"
         stage.finish(range(4, 9))
         gather(stage, blurred())
@@ -195,19 +216,23 @@ def test_a_script_gets_the_newest_version_of_a_verdict(stage):
     gather(stage, Verdict(judgement=Judgement.GOOD))
     stage.finish(range(4, 9))
     gather(stage, blurred())
-    with RapidClient(stage.settings.redis_url, stage.camera.name) as client:
+    with RequestServerThread(stage), RapidClient(stage.settings.redis_url, stage.camera.name) as client:
         verdict = client.next_verdict(2026112000001, timeout_s=TIMEOUT_S)
     assert (verdict.version, verdict.word) == (2, "Bad")
 
 
 def test_a_script_waits_for_the_next_verdict_or_gets_an_existing_one(stage):
-    with RapidClient(stage.settings.redis_url, stage.camera.name) as client, ThreadPoolExecutor(1) as pool:
+    with (
+        RequestServerThread(stage),
+        RapidClient(stage.settings.redis_url, stage.camera.name) as client,
+        ThreadPoolExecutor(1) as pool,
+    ):
         stage.post(1)
         stage.finish(range(9))
         gather(stage, Verdict(judgement=Judgement.GOOD))
         waiting = pool.submit(client.next_verdict, timeout_s=TIMEOUT_S)
         while not waiting.done():  # A new verdict arrives whenever the client starts to listen.
-            seq_num = stage.board.recent(1)[0].exposure_id % 100_000 + 1
+            seq_num = stage.job_queue.recent(1)[0].exposure_id % 100_000 + 1
             stage.post(seq_num)
             stage.finish(range(9))
             gather(stage, blurred())
@@ -217,8 +242,7 @@ def test_a_script_waits_for_the_next_verdict_or_gets_an_existing_one(stage):
         assert client.next_verdict(2026112000001, timeout_s=TIMEOUT_S).judgement == "good"
         with pytest.raises(TimeoutError, match="no verdict within"):
             client.next_verdict(2026112000099, timeout_s=0.1)
-    fields = _read_newest_exposure(stage.board)
-    assert fields["verdict"]["text"].startswith("Bad. 1.6″, of which focus 1.1″.")
+    assert verdict.text.startswith("Bad. 1.6″, of which focus 1.1″.")
 
 
 @pytest.mark.browser
@@ -250,6 +274,8 @@ def test_a_report_lists_the_hours_lost_by_cause(stage, serve):
 
 @pytest.mark.browser
 def test_all_cameras_of_the_site_are_on_one_page_with_their_verdicts(open_page, stage, serve):
+    stage.pretend_to_run()
+    stage.pretend_to_run("LATISS")
     write_summary(stage, 1, metrics={}, verdict=blurred())
     other = write_summary(stage, 2, metrics={}, verdict=Verdict(judgement=Judgement.GOOD))
     stage.results.put_summary(other.model_copy(update={"camera": "LATISS"}))
@@ -264,6 +290,8 @@ def test_all_cameras_of_the_site_are_on_one_page_with_their_verdicts(open_page, 
 
 @pytest.mark.browser
 def test_one_display_serves_several_cameras(open_page, stage, serve):
+    stage.pretend_to_run()
+    stage.pretend_to_run("LATISS")
     write_summary(stage, 1, metrics={"psf_fwhm_arcsec_median": 0.8}, verdict=Verdict(judgement=Judgement.GOOD))
     other = write_summary(stage, 2, metrics={}, verdict=blurred())
     key = "LATISS/20261120/mosaic.jpg"
@@ -383,7 +411,7 @@ def test_the_first_ccd_gives_a_provisional_verdict_and_the_layout_does_not_shift
     def positions():
         return [page.locator(part).bounding_box() for part in ("#verdict", "#tiles", "#mosaic", "#timeline")]
 
-    stage.board.acquire_leadership("head-1", ttl_ms=600_000)
+    stage.job_queue.acquire_leadership("head-1", ttl_ms=600_000)
     stage.post(1)
     stage.finish(range(9))
     gather(stage, Verdict(judgement=Judgement.GOOD))

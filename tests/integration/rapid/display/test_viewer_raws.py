@@ -17,8 +17,10 @@ from playwright.sync_api import expect
 
 from rapid.system.camera import load_and_register_camera
 from rapid.worker.run import PipelineRunner, RawInput
-from tests.integration.rapid.display.real_exposure import RealExposure
-from tests.integration.rapid.display.viewer.page_reading import (
+from tests.support.display.real_exposure import RealExposure
+from tests.support.night import adopt_small_camera
+from tests.support.valkey import flush
+from tests.support.viewer.page_reading import (
     find_viewer_centre,
     read_card,
     read_pixel_value,
@@ -26,8 +28,6 @@ from tests.integration.rapid.display.viewer.page_reading import (
     save_screenshot,
     wait_until_drawn,
 )
-from tests.support.night import adopt_small_camera
-from tests.support.valkey import flush
 from tests.support.waiting import TIMEOUT_S, wait_until
 
 pytestmark = [
@@ -178,7 +178,9 @@ def test_segments_read_from_the_headers_match_those_of_the_image(exposure, serve
 def test_the_image_process_starts_when_any_page_is_open(exposure, serve, open_page, cold_start):
     def image_processes():
         ours = (item for item in psutil.process_iter(["ppid", "cmdline"]) if item.info["ppid"] == os.getpid())
-        return {item.pid for item in ours if "rapid.display.images.image_process" in (item.info["cmdline"] or ())}
+        return {
+            item.pid for item in ours if "rapid.display.images.image_process" in " ".join(item.info["cmdline"] or ())
+        }
 
     before, address = image_processes(), serve(exposure.settings)
     open_page(f"{address}/now")

@@ -12,6 +12,7 @@ from rapid.stores.results.models import DetectorState, DetectorStatus
 from rapid.stores.results.store import open_results
 from tests.support.records import make_result, make_summary
 from tests.support.simple_verdicts import GOOD_METRICS
+from tests.support.site_metrics import describe_metrics
 
 CAMERA, DAY = "LSSTComCam", 20261120
 INFO = {"band": "r", "physical_filter": "r", "airmass": 1.2, "exposure_time_s": 30.0}
@@ -25,7 +26,9 @@ def results(tmp_path):
 
 
 @pytest.fixture
-def write_limits(tmp_path):
+def write_limits(tmp_path, monkeypatch):
+    describe_metrics(tmp_path / "metrics", monkeypatch, "frost_e", "n_ghosts", "is_white", "n_rings", "has_ice")
+
     def write(*entries):
         path = tmp_path / "requirements.yaml"
         path.write_text(f"requirements: [{', '.join(entries)}]")

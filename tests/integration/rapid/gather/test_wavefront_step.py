@@ -24,10 +24,10 @@ from rapid.job_queue.models import BatchKey
 from rapid.stores.products.store import open_products
 from rapid.stores.results.models import DetectorState, DetectorStatus, ExposureSummary
 from rapid.stores.results.store import open_results
+from tests.support.focus.wavefront import render
+from tests.support.gather.gather_steps import JOB
 from tests.support.records import make_result, make_summary
 from tests.support.waiting import TIMEOUT_S
-from tests.unit.payloads.focus.test_wavefront import render
-from tests.unit.rapid.gather.test_gather_steps import JOB
 
 LSSTCAM = load_camera("LSSTCam")
 TRUTH_UM = np.zeros(len(NOLL_INDICES))

@@ -9,7 +9,7 @@ from rapid.errors import StoreError
 from rapid.ingest import store
 from rapid.ingest.decide import RetryPolicy
 from rapid.ingest.wait import wait_for_ingested
-from tests.integration.rapid.ingest.conftest import (
+from tests.support.ingest.repository import (
     CAMERA,
     QUICK_RETRIES,
     RUN,
@@ -92,7 +92,7 @@ async def test_a_raw_with_two_names_is_ingested_once(stage) -> None:
     write_raw(stage.raws, 3, "R22_S12")
     await stage.wait_for_announced(3, 2)
     assert len(raws_in(stage.repo)) == 2
-    assert await stage.board.execute(store.get_failed_files) == []
+    assert await stage.job_queue.execute(store.get_failed_files) == []
 
 
 async def test_a_raw_that_is_rewritten_is_replaced_and_can_be_read(stage) -> None:
@@ -127,7 +127,7 @@ async def test_bad_files_fail_with_their_reason_and_do_not_stop_others(stage) ->
     await stage.wait_for_announced(5, 2)
 
     async def only_two() -> bool:
-        return len(await stage.board.execute(store.get_failed_files)) == 2
+        return len(await stage.job_queue.execute(store.get_failed_files)) == 2
 
     await stage.wait_until(only_two, "the repaired file is no longer listed as failed")
 
@@ -194,7 +194,7 @@ async def test_an_outage_of_the_repository_uses_up_no_attempts(stage) -> None:
         assert await asyncio.to_thread(n_refused.acquire, timeout=TIMEOUT_S)
 
     async def reports_outage() -> bool:
-        statuses = await stage.board.execute(store.get_statuses)
+        statuses = await stage.job_queue.execute(store.get_statuses)
         return bool(statuses) and not statuses[0].is_up and statuses[0].error == "away"
 
     await stage.wait_until(reports_outage, "the outage shows")
@@ -205,7 +205,7 @@ async def test_an_outage_of_the_repository_uses_up_no_attempts(stage) -> None:
         return process.ingester.counts["ingested"] == 3
 
     await stage.wait_until(has_counted_all, "the three raws are counted")
-    assert await stage.board.execute(store.get_failed_files) == []
+    assert await stage.job_queue.execute(store.get_failed_files) == []
 
 
 async def test_a_repository_that_cannot_be_opened_at_first_is_tried_again(stage) -> None:
@@ -230,7 +230,7 @@ async def test_a_repository_that_cannot_be_opened_at_first_is_tried_again(stage)
 async def test_a_wait_for_an_exposure_ends_when_it_is_ingested(stage) -> None:
     await stage.start()
     expected = frozenset(CAMERA.by_name[name].id for name in SCIENCE_DETECTOR_NAMES[:2])
-    waiting = asyncio.create_task(wait_for_ingested(stage.board, exposure_id(11), expected, timeout_s=TIMEOUT_S))
+    waiting = asyncio.create_task(wait_for_ingested(stage.job_queue, exposure_id(11), expected, timeout_s=TIMEOUT_S))
     write_raw(stage.raws, 11, SCIENCE_DETECTOR_NAMES[0])
     await stage.wait_for_announced(11, 1)
     assert not waiting.done()
@@ -239,4 +239,4 @@ async def test_a_wait_for_an_exposure_ends_when_it_is_ingested(stage) -> None:
 
 
 async def test_a_wait_for_a_missing_exposure_times_out(stage) -> None:
-    assert await wait_for_ingested(stage.board, exposure_id(12), None, timeout_s=0.1) == frozenset()
+    assert await wait_for_ingested(stage.job_queue, exposure_id(12), None, timeout_s=0.1) == frozenset()

@@ -18,7 +18,9 @@ from rapid.job_queue.client import AsyncJobQueue
 from rapid.outside.arrival.bucket import BucketSource
 from rapid.outside.butler.uris import ENDPOINT_VARIABLE, from_butler, set_butler_s3_endpoint, to_butler
 from rapid.stores.products.s3 import parse_store_url
-from tests.integration.rapid.ingest.conftest import CAMERA, RUN, SCIENCE_DETECTOR_NAMES, exposure_id, raws_in, write_raw
+from rapid.system.ingest import check_ingest
+from rapid.system.role_settings import RoleSettings
+from tests.support.ingest.repository import CAMERA, RUN, SCIENCE_DETECTOR_NAMES, exposure_id, raws_in, write_raw
 from tests.support.raws import make_raw, raw_name
 from tests.support.s3 import serve_s3
 from tests.support.users import add_users, remove_users, url_for_role
@@ -55,18 +57,18 @@ def make_record(bucket: str, key: str, event: str = "ObjectCreated:Put", **more)
     }
 
 
-def make_client(endpoint: NotificationEndpoint) -> httpx.AsyncClient:
+def make_client(endpoint: NotificationEndpoint, *, allows_no_secret: bool = True) -> httpx.AsyncClient:
     from fastapi import FastAPI
 
     app = FastAPI()
-    app.include_router(ingest_router(endpoint))
+    app.include_router(ingest_router(endpoint, allows_no_secret=allows_no_secret))
     return httpx.AsyncClient(transport=httpx.ASGITransport(app=app), base_url="http://ingest")
 
 
 async def test_notifications_of_every_spelling_are_ingested_and_bad_records_stop_no_other(stage, s3, bucket) -> None:
     await stage.start(sources=())
     endpoint = NotificationEndpoint(
-        CAMERA, stage.board, NotificationSettings(frozenset({bucket.bucket}), endpoint_url=bucket.endpoint_url)
+        CAMERA, stage.job_queue, NotificationSettings(frozenset({bucket.bucket}), endpoint_url=bucket.endpoint_url)
     )
     keys = [put(s3, bucket, 1, SCIENCE_DETECTOR_NAMES[n], folder="a+b & c #1") for n in range(2)]
     async with make_client(endpoint) as client:
@@ -111,7 +113,7 @@ async def test_notifications_of_every_spelling_are_ingested_and_bad_records_stop
 async def test_a_batch_of_kafka_records_is_taken_and_a_bad_one_counts(stage, s3, bucket) -> None:
     await stage.start(sources=())
     endpoint = NotificationEndpoint(
-        CAMERA, stage.board, NotificationSettings(frozenset({bucket.bucket}), endpoint_url=bucket.endpoint_url)
+        CAMERA, stage.job_queue, NotificationSettings(frozenset({bucket.bucket}), endpoint_url=bucket.endpoint_url)
     )
     keys = [put(s3, bucket, 2, SCIENCE_DETECTOR_NAMES[n]) for n in range(3)]
     first, second, third = ({"Records": [make_record(bucket.bucket, key)]} for key in keys)
@@ -132,9 +134,26 @@ async def test_a_batch_of_kafka_records_is_taken_and_a_bad_one_counts(stage, s3,
     assert len(await stage.wait_for_announced(2, 3)) == 3
 
 
+async def test_without_a_secret_no_notification_is_taken_by_default(stage, s3, bucket) -> None:
+    endpoint = NotificationEndpoint(CAMERA, stage.job_queue, NotificationSettings(frozenset({bucket.bucket})))
+    notification = {"Records": [make_record(bucket.bucket, put(s3, bucket, 3, SCIENCE_DETECTOR_NAMES[0]))]}
+    async with make_client(endpoint, allows_no_secret=False) as client:
+        for route, body in (("/notify", notification), ("/records", [{"value": notification}])):
+            response = await client.post(route, json=body)
+            assert (response.status_code, "RAPID_INGEST_SECRET" in response.text) == (403, True)
+
+
+def test_buckets_whose_notifications_would_all_be_refused_end_the_role() -> None:
+    with pytest.raises(ConfigurationError, match="RAPID_INGEST_SECRET"):
+        check_ingest(RoleSettings(ingest_buckets="raws", ingest_secret=""))
+    check_ingest(RoleSettings(ingest_buckets="raws", ingest_secret="agreed"))
+    check_ingest(RoleSettings(ingest_buckets="raws", ingest_without_secret=True))
+    check_ingest(RoleSettings(ingest_buckets="raws", kafka={"servers": "broker:9092", "notifications": ["raws"]}))
+
+
 async def test_a_wrong_secret_is_refused_and_the_right_one_is_not(stage, s3, bucket) -> None:
     endpoint = NotificationEndpoint(
-        CAMERA, stage.board, NotificationSettings(frozenset({bucket.bucket}), secret="agreed")
+        CAMERA, stage.job_queue, NotificationSettings(frozenset({bucket.bucket}), secret="agreed")
     )
     key = put(s3, bucket, 3, SCIENCE_DETECTOR_NAMES[0])
     async with make_client(endpoint) as client:
@@ -153,8 +172,8 @@ async def test_without_redis_the_sender_is_asked_to_retry(bucket) -> None:
 
     with socket.socket() as taken:
         taken.bind(("127.0.0.1", 0))  # nobody listens here
-        async with AsyncJobQueue(f"redis://127.0.0.1:{taken.getsockname()[1]}/0", "LSSTCam", outage_s=0.2) as board:
-            endpoint = NotificationEndpoint(CAMERA, board, NotificationSettings(frozenset({"raws"})))
+        async with AsyncJobQueue(f"redis://127.0.0.1:{taken.getsockname()[1]}/0", "LSSTCam", outage_s=0.2) as job_queue:
+            endpoint = NotificationEndpoint(CAMERA, job_queue, NotificationSettings(frozenset({"raws"})))
             async with make_client(endpoint) as client:
                 body = {"Records": [make_record("raws", f"x/{raw_name(1)}")]}
                 assert (await client.post("/notify", json=body)).status_code == 503
@@ -180,7 +199,7 @@ async def test_embargo_butlers_lists_are_emptied_and_a_dead_workers_files_go_fir
 async def test_a_missing_object_is_retried_and_then_fails(stage, bucket) -> None:
     await stage.start(sources=())
     gone = bucket.uri(f"LSSTCam/{raw_name(5)}")
-    await stage.board.execute(store.queue_files, [gone, "/nowhere/" + raw_name(6)])
+    await stage.job_queue.execute(store.queue_files, [gone, "/nowhere/" + raw_name(6)])
     records = {make_record.uri: make_record for make_record in await stage.wait_for_failed(2)}
     assert {make_record.code for make_record in records.values()} == {"file_gone"}
     assert records[gone].attempts == 3
@@ -189,20 +208,20 @@ async def test_a_missing_object_is_retried_and_then_fails(stage, bucket) -> None
 async def test_a_failed_file_is_ingested_after_a_repair_and_a_retry(stage, tmp_path) -> None:
     await stage.start(sources=())
     path = tmp_path / raw_name(7)
-    await stage.board.execute(store.queue_files, [str(path)])
+    await stage.job_queue.execute(store.queue_files, [str(path)])
     await stage.wait_for_failed(1)
     write_raw(tmp_path, 7, "R22_S11")
-    retried = await stage.board.execute(store.retry_failed_files, [str(path), "/other"])
+    retried = await stage.job_queue.execute(store.retry_failed_files, [str(path), "/other"])
     assert retried == [str(path)]
     assert await stage.wait_for_announced(7, 1) == {94}
-    assert await stage.board.execute(store.get_failed_files) == []
+    assert await stage.job_queue.execute(store.get_failed_files) == []
 
 
 async def test_the_files_of_a_dead_process_go_to_the_others(stage, tmp_path) -> None:
     path = write_raw(tmp_path, 8, "R22_S11")
     with redis.Redis.from_url(stage.url) as client:
-        client.lpush(f"{stage.board.prefix}ingest_taken:ingest.dead", str(path))
-        client.sadd(f"{stage.board.prefix}ingest_names", "ingest.dead")
+        client.lpush(f"{stage.job_queue.prefix}ingest_taken:ingest.dead", str(path))
+        client.sadd(f"{stage.job_queue.prefix}ingest_names", "ingest.dead")
     await stage.start(sources=())
     assert await stage.wait_for_announced(8, 1) == {94}
 
@@ -213,10 +232,10 @@ async def test_the_files_that_a_dead_process_took_from_embargo_butlers_list_go_t
     status = IngestStatus(
         name="ingest.dead", camera="LSSTCam", repository="", at_ms=0, is_up=True, n_waiting=1
     )  # its last status before it was killed while ingesting
-    await stage.board.execute(store.put_status, status, [dead])
+    await stage.job_queue.execute(store.put_status, status, [dead])
     with redis.Redis.from_url(stage.url) as client:
         client.lpush(dead.claimed_list, f"{bucket.bucket}/{key}")
-        client.delete(f"{stage.board.prefix}{store.STATUS_KEY_PREFIX}ingest.dead")  # as if its status had expired
+        client.delete(f"{stage.job_queue.prefix}{store.STATUS_KEY_PREFIX}ingest.dead")  # as if its status had expired
         await stage.start(sources=(), queues=(store.embargo_butler_queue(bucket.bucket, "ingest.test"),))
         assert len(await stage.wait_for_announced(8, 1)) == 1
         assert not client.exists(dead.claimed_list)
@@ -228,15 +247,15 @@ async def test_a_file_whose_server_does_not_respond_does_not_delay_others(stage,
     with socket.socket() as taken:
         taken.bind(("127.0.0.1", 0))  # nobody listens here
         unreachable = f"s3+http://127.0.0.1:{taken.getsockname()[1]}/raws/{raw_name(11)}"
-        await stage.board.execute(store.queue_files, [unreachable, "s3://A bucket/x.fits"])
+        await stage.job_queue.execute(store.queue_files, [unreachable, "s3://A bucket/x.fits"])
         assert [failed.code for failed in await stage.wait_for_failed(1)] == ["raw_unusable"]
         for n in range(2):
             uri = bucket.uri(put(s3, bucket, 11, SCIENCE_DETECTOR_NAMES[n]))
-            await stage.board.execute(store.queue_files, [uri])
+            await stage.job_queue.execute(store.queue_files, [uri])
             await stage.wait_for_announced(11, n + 1)
 
     async def waits() -> bool:
-        (status,) = await stage.board.execute(store.get_statuses)
+        (status,) = await stage.job_queue.execute(store.get_statuses)
         return status.n_waiting == 1
 
     await stage.wait_until(waits, "the file whose server is down waits")
@@ -252,7 +271,7 @@ async def test_a_watched_bucket_is_ingested_by_listing_and_by_notification(stage
     await stage.start(sources=(source,))
     await stage.wait_for_announced(9, 1)
     source.has_notifications = True  # from now on listing takes ten minutes: only a notification can be in time
-    endpoint = NotificationEndpoint(CAMERA, stage.board, NotificationSettings(), source=source)
+    endpoint = NotificationEndpoint(CAMERA, stage.job_queue, NotificationSettings(), source=source)
     after = put(s3, bucket, 9, SCIENCE_DETECTOR_NAMES[1])
     async with make_client(endpoint) as client:
         response = await client.post(
@@ -261,7 +280,7 @@ async def test_a_watched_bucket_is_ingested_by_listing_and_by_notification(stage
         assert response.json()["taken"] == 2
     await stage.wait_for_announced(9, 2)
     with redis.Redis.from_url(stage.url) as client:
-        assert not client.exists(f"{stage.board.prefix}ingest_queue")  # a listed bucket needs no list
+        assert not client.exists(f"{stage.job_queue.prefix}ingest_queue")  # a listed bucket needs no list
 
 
 @pytest.mark.parametrize(
@@ -281,21 +300,21 @@ def test_the_butler_reaches_one_s3_server_only(monkeypatch) -> None:
 
 
 async def test_the_role_needs_only_the_permissions_of_its_redis_user(stage, s3, bucket) -> None:
-    await stage.board.load()  # as a head does, which has the permission
+    await stage.job_queue.load_lua_functions()  # as a head does, which has the permission
     queue = store.embargo_butler_queue(bucket.bucket, "ingest.test")
     add_users(stage.url, "LSSTCam")
     try:
         with redis.Redis.from_url(stage.url) as client:
             client.lpush(queue.queue, f"{bucket.bucket}/{put(s3, bucket, 10, SCIENCE_DETECTOR_NAMES[0])}")
         async with AsyncJobQueue(url_for_role("ingest", stage.url), "LSSTCam", outage_s=5.0) as restricted:
-            unrestricted, stage.board = stage.board, restricted
+            unrestricted, stage.job_queue = stage.job_queue, restricted
             process = await stage.start(queues=(queue,))
             stage.raws.mkdir(exist_ok=True)
             (stage.raws / raw_name(10, "R22_S12")).write_bytes(b"no FITS")
             assert await stage.wait_for_announced(10, 1) == {0}
             await stage.wait_for_failed(1)
             await process.end()
-            stage.board = unrestricted
+            stage.job_queue = unrestricted
     finally:
         remove_users(stage.url)
 
@@ -316,7 +335,7 @@ async def test_a_restart_reads_no_ingested_object_and_lists_only_the_newest_days
         BucketSource, "_fetch", lambda self, key, *arguments: fetched.append(key) or fetch(self, key, *arguments)
     )
     put(s3, bucket, 6, SCIENCE_DETECTOR_NAMES[0])
-    again = await stage.start(sources=(BucketSource(bucket, camera=CAMERA, is_done=ingested_files.contains),))
+    again = await stage.start(sources=(BucketSource(bucket, camera=CAMERA, find_processed=ingested_files.find_among),))
     await stage.wait_for_announced(6, 1)
     await stage.wait_for_announced(5, 3)
     await again.end()

@@ -10,7 +10,7 @@ import pytest
 from rapid.errors import ConfigurationError
 from rapid.ingest.butler_writer import ButlerWriter
 from rapid.outside.butler.repository import RepositorySettings, open_repository
-from tests.integration.rapid.ingest.conftest import CAMERA, RUN, SCIENCE_DETECTOR_NAMES, raws_in, write_raw
+from tests.support.ingest.repository import CAMERA, RUN, SCIENCE_DETECTOR_NAMES, raws_in, write_raw
 from tests.support.postgres import serve_postgres
 
 

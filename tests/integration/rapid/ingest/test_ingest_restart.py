@@ -11,7 +11,7 @@ from rapid.ingest.already_ingested import IngestedFiles
 from rapid.outside.arrival.decide import SettleTimes
 from rapid.outside.arrival.directory import DirectorySource
 from rapid.outside.arrival.models import RawVersion
-from tests.integration.rapid.ingest.conftest import (
+from tests.support.ingest.repository import (
     CAMERA,
     RUN,
     SCIENCE_DETECTOR_NAMES,
@@ -43,7 +43,7 @@ def make_archive(stage: IngestHarness):
         loop = asyncio.get_running_loop()
 
         def read_announced(exposure: int, kind: str) -> frozenset[int]:
-            reading = stage.board.execute(store.get_announced, exposure, kind)
+            reading = stage.job_queue.execute(store.get_announced, exposure, kind)
             return asyncio.run_coroutine_threadsafe(reading, loop).result(TIMEOUT_S)
 
         archive = RecordingIngestedFiles(
@@ -64,7 +64,7 @@ def make_sources(stage: IngestHarness, archive: IngestedFiles) -> tuple[Director
         camera=CAMERA,
         settle_times=SettleTimes(0.1, 0.3, 1.0),
         full_listing_interval_s=1.0,
-        is_done=archive.contains,
+        find_processed=archive.find_among,
     )
     return (source,)
 
@@ -94,8 +94,8 @@ async def test_a_raw_that_was_ingested_but_not_announced_is_not_skipped(stage: I
     await stage.wait_for_announced(1, 2)
     await first.end()
     unannounced = CAMERA.by_name[SCIENCE_DETECTOR_NAMES[0]].id
-    key = f"{stage.board.prefix}{store.ANNOUNCED_KEY_PREFIX}{exposure_id(1)}"
-    await stage.board.connection.run(_forget(key, unannounced))
+    key = f"{stage.job_queue.prefix}{store.ANNOUNCED_KEY_PREFIX}{exposure_id(1)}"
+    await stage.job_queue.connection.run(_forget(key, unannounced))
     archive = make_archive()
     await stage.start(sources=make_sources(stage, archive))
     assert unannounced in await stage.wait_for_announced(1, 2)
@@ -114,7 +114,9 @@ async def test_a_raw_whose_announcement_has_expired_is_skipped(
     await stage.wait_for_announced(1, 1)
     await first.end()
     size = path.stat().st_size
-    await stage.board.connection.run(_delete(f"{stage.board.prefix}{store.ANNOUNCED_KEY_PREFIX}{exposure_id(1)}"))
+    await stage.job_queue.connection.run(
+        _delete(f"{stage.job_queue.prefix}{store.ANNOUNCED_KEY_PREFIX}{exposure_id(1)}")
+    )
     assert not await asyncio.to_thread(make_archive().contains, RawVersion(str(path), size, ""))
     monkeypatch.setattr(already_ingested, "ANNOUNCED_EXPIRE_S", -timedelta(days=1).total_seconds())
     archive = make_archive()

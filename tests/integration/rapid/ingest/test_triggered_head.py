@@ -8,7 +8,7 @@ from rapid.errors import StoreError
 from rapid.ingest import butler_source
 from rapid.ingest.butler_source import ButlerSource
 from rapid.outside.arrival.models import RawArrived
-from tests.integration.rapid.ingest.conftest import CAMERA, RUN, SCIENCE_DETECTOR_NAMES, exposure_id, write_raw
+from tests.support.ingest.repository import CAMERA, RUN, SCIENCE_DETECTOR_NAMES, exposure_id, write_raw
 from tests.support.waiting import TIMEOUT_S
 
 
@@ -36,7 +36,7 @@ async def test_a_raw_that_cannot_be_read_does_not_delay_others_and_arrives_later
 
     monkeypatch.setattr(butler_source, "inspect_raw", refuse_twice)
     monkeypatch.setattr(butler_source, "INITIAL_BACKOFF_S", 0.1)
-    source = ButlerSource(f"butler:{stage.repo}", CAMERA, stage.board, run=RUN, sweep_s=600.0)
+    source = ButlerSource(f"butler:{stage.repo}", CAMERA, stage.job_queue, run=RUN, sweep_s=600.0)
     arrivals = source.arrivals()
     try:
         assert (await next_arrival(arrivals)).uri.endswith(f"{SCIENCE_DETECTOR_NAMES[1]}.fits")

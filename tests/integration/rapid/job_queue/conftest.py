@@ -1,19 +1,15 @@
 """Fixtures for job queues on a real Valkey, whose invariants are checked at teardown."""
 
 from collections.abc import Callable, Iterator
-from contextlib import closing, contextmanager
+from contextlib import closing
 
 import pytest
 import redis
 
 from rapid.job_queue.client import JobQueue
-from rapid.job_queue.models import BatchKey, BatchSpec, WorkerSpec
 from rapid.job_queue.valkey import EmbeddedValkey
-from tests.integration.rapid.job_queue.invariants import check_board
+from tests.support.job_queue.invariants import check_job_queue
 from tests.support.valkey import flush, serve_valkey
-from tests.support.waiting import wait_until
-
-DAY = 20261120 * 100_000
 
 
 @pytest.fixture(scope="session")
@@ -28,7 +24,7 @@ def running_clock() -> None:
 
 
 @pytest.fixture
-def make_board(valkey: EmbeddedValkey, request: pytest.FixtureRequest) -> Iterator[Callable[..., JobQueue]]:
+def make_job_queue(valkey: EmbeddedValkey, request: pytest.FixtureRequest) -> Iterator[Callable[..., JobQueue]]:
     """Create job queue clients on an empty server, each like that of a separate process.
 
     The job queue's clock stands still and moves only with ``advance_clock``, unless the test uses `running_clock`.
@@ -37,53 +33,19 @@ def make_board(valkey: EmbeddedValkey, request: pytest.FixtureRequest) -> Iterat
     if "running_clock" not in request.fixturenames:
         with closing(JobQueue(valkey.url, "LSSTCam")) as first:
             first.freeze_clock()
-    boards: list[JobQueue] = []
+    job_queues: list[JobQueue] = []
 
     def make(**settings: object) -> JobQueue:
-        boards.append(JobQueue(valkey.url, "LSSTCam", **settings))
-        return boards[-1]
+        job_queues.append(JobQueue(valkey.url, "LSSTCam", **settings))
+        return job_queues[-1]
 
     yield make
-    for board in boards:
-        board.close()
+    for job_queue in job_queues:
+        job_queue.close()
     with redis.Redis.from_url(valkey.url) as client:
-        check_board(client)
+        check_job_queue(client)
 
 
 @pytest.fixture
-def board(make_board: Callable[..., JobQueue]) -> JobQueue:
-    return make_board()
-
-
-def make_key(seq_num: int, pipeline: str = "quicklook") -> BatchKey:
-    return BatchKey(exposure_id=DAY + seq_num, pipeline=pipeline)
-
-
-def make_spec(seq_num: int, detectors: object = (0, 1, 2), *, arrived: object = None, **fields: object) -> BatchSpec:
-    """Return a batch in which all raws have arrived, unless the arrived ones are given."""
-    detectors = tuple(detectors)
-    raws = {detector: f"/raws/{seq_num}/{detector}.fits" for detector in (detectors if arrived is None else arrived)}
-    return BatchSpec(
-        key=fields.pop("key", make_key(seq_num)),
-        camera="LSSTCam",
-        image_type="science",
-        expected=frozenset(detectors),
-        raws=raws,
-        **fields,
-    )
-
-
-def worker(name: str = "w0", **fields: object) -> WorkerSpec:
-    return WorkerSpec(worker_id=name, **fields)
-
-
-@contextmanager
-def expect_wake_up(valkey: EmbeddedValkey, n_clients: int = 1) -> Iterator[None]:
-    """Wait until clients block, and check that the server has released them by the end of the ``with`` block.
-
-    A blocked call is renewed every few seconds, so its result alone would also arrive without a wake-up.
-    """
-    with redis.Redis.from_url(valkey.url) as client:
-        wait_until(lambda: client.info("clients")["blocked_clients"] == n_clients)
-        yield
-        assert client.info("clients")["blocked_clients"] == 0
+def job_queue(make_job_queue: Callable[..., JobQueue]) -> JobQueue:
+    return make_job_queue()

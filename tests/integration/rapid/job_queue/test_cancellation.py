@@ -20,7 +20,7 @@ async def run_loop(n_steps: int) -> None:
 
 
 @pytest.mark.parametrize("n_steps", range(12))
-async def test_a_cancelled_call_ends_at_any_stage(board, valkey, n_steps):
+async def test_a_cancelled_call_ends_at_any_stage(job_queue, valkey, n_steps):
     async with AsyncJobQueue(valkey.url, "LSSTCam") as other:
         await other.ping()  # connect first, so that a few steps reach every stage
 

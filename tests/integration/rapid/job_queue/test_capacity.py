@@ -6,7 +6,7 @@ from contextlib import closing
 
 import pytest
 
-from rapid.board.requests.commands import REDIS_RETENTION_MS
+from rapid.coordination.requests.commands import REDIS_RETENTION_MS
 from rapid.job_queue.settings import BATCH_TTL_MS
 from tests.season.nights import CALIBRATIONS_PER_VISIT, HOUR_MS, VISITS_PER_NIGHT, Fault, Summit, read_summit_limit
 from tests.support.valkey import flush

@@ -10,7 +10,7 @@ import redis
 
 from rapid.job_queue.client import JobQueue
 from rapid.job_queue.valkey import EmbeddedValkey
-from tests.integration.rapid.job_queue.conftest import make_spec, worker
+from tests.support.job_queue.jobs import make_spec, worker
 from tests.support.waiting import TIMEOUT_S
 
 FAKETIME_LIBRARY = next(Path("/usr/lib").glob("*/faketime/libfaketime.so.1"), None)
@@ -59,59 +59,59 @@ def server(tmp_path, monkeypatch):
 
 def test_a_summary_is_due_in_time_when_the_clock_is_set_back(server):
     server.set_ahead(HOUR_S)
-    board = JobQueue(server.valkey.url, "LSSTCam", lease_ms=int(1000 * TIMEOUT_S))
-    board.load()
-    board.run_timers(timeout_s=0)
+    job_queue = JobQueue(server.valkey.url, "LSSTCam", lease_ms=int(1000 * TIMEOUT_S))
+    job_queue.load_lua_functions()
+    job_queue.run_timers(timeout_s=0)
     begin = time.monotonic()
-    board.post(make_spec(1, [0, 1], gather_timeout_ms=1_500))
-    first, second = board.claim(worker("w1")), board.claim(worker("w2"))
-    board.complete(first, {"n": 1})
+    job_queue.post(make_spec(1, [0, 1], gather_timeout_ms=1_500))
+    first, second = job_queue.claim(worker("w1")), job_queue.claim(worker("w2"))
+    job_queue.complete(first, {"n": 1})
     server.set_ahead(0)
     with ThreadPoolExecutor(1) as pool:
-        due = pool.submit(board.next_gather, "g0", timeout_s=TIMEOUT_S)
-        board.run_timers(timeout_s=2)
+        due = pool.submit(job_queue.next_gather, "g0", timeout_s=TIMEOUT_S)
+        job_queue.run_timers(timeout_s=2)
         assert due.result().finished == {first.detector}
     assert time.monotonic() - begin > 1.0, "the summary came before its time"
-    counters = board.status().counters
+    counters = job_queue.status().counters
     assert counters["clock_steps"] == 1
     assert "leases_lost" not in counters
-    board.complete(second, {"n": 1})  # its lease holds
+    job_queue.complete(second, {"n": 1})  # its lease holds
 
 
 def test_nothing_is_lost_when_the_clock_is_set_ahead(server):
-    board = JobQueue(server.valkey.url, "LSSTCam", lease_ms=int(1000 * TIMEOUT_S))
-    board.load()
-    board.tick()
-    board.post(make_spec(1, [0, 1], gather_timeout_ms=1_500))
-    board.complete(board.claim(worker("w1")), {"n": 1})
-    board.claim(worker("w2"))
+    job_queue = JobQueue(server.valkey.url, "LSSTCam", lease_ms=int(1000 * TIMEOUT_S))
+    job_queue.load_lua_functions()
+    job_queue.tick()
+    job_queue.post(make_spec(1, [0, 1], gather_timeout_ms=1_500))
+    job_queue.complete(job_queue.claim(worker("w1")), {"n": 1})
+    job_queue.claim(worker("w2"))
     server.set_ahead(HOUR_S)
-    partial = board.next_gather("g0", timeout_s=TIMEOUT_S)
-    board.complete_gather(partial)
-    board.advance_clock(10_000)  # the job was taken back, and waits a little before it is given again
-    board.complete(board.claim(worker("w2")), {"n": 1})
-    board.advance_clock(60_000)
-    assert board.next_gather("g0", timeout_s=TIMEOUT_S).finished == {0, 1}
+    partial = job_queue.next_gather("g0", timeout_s=TIMEOUT_S)
+    job_queue.complete_gather(partial)
+    job_queue.advance_clock(10_000)  # the job was taken back, and waits a little before it is given again
+    job_queue.complete(job_queue.claim(worker("w2")), {"n": 1})
+    job_queue.advance_clock(60_000)
+    assert job_queue.next_gather("g0", timeout_s=TIMEOUT_S).finished == {0, 1}
 
 
 def test_jobs_and_summaries_keep_their_time_when_the_clock_is_set_ahead_and_back_under_a_head(server):
     gather_timeout_ms = int(1000 * TIMEOUT_S)
     lease_ms = 3 * gather_timeout_ms  # Both are far below the step of an hour.
-    board = JobQueue(server.valkey.url, "LSSTCam", lease_ms=lease_ms)
-    board.load()
-    board.acquire_leadership("h", ttl_ms=lease_ms)
-    board.post(make_spec(1, [0, 1], gather_timeout_ms=gather_timeout_ms))
-    first, second = board.claim(worker("w1")), board.claim(worker("w2"))
-    board.complete(first, {"n": 1})
+    job_queue = JobQueue(server.valkey.url, "LSSTCam", lease_ms=lease_ms)
+    job_queue.load_lua_functions()
+    job_queue.acquire_leadership("h", ttl_ms=lease_ms)
+    job_queue.post(make_spec(1, [0, 1], gather_timeout_ms=gather_timeout_ms))
+    first, second = job_queue.claim(worker("w1")), job_queue.claim(worker("w2"))
+    job_queue.complete(first, {"n": 1})
     for ahead_s in (HOUR_S, 0):
         server.set_ahead(ahead_s)
-        board.tick()
-        assert board.next_gather("g0", timeout_s=0.1) is None, "the summary came before its time"
-        assert board.acquire_leadership("h", ttl_ms=lease_ms)[0]
-    board.advance_clock(gather_timeout_ms)
-    assert board.next_gather("g0", timeout_s=0).finished == {first.detector}
-    board.complete(second, {"n": 1})  # its lease holds
-    counters = board.status().counters
+        job_queue.tick()
+        assert job_queue.next_gather("g0", timeout_s=0.1) is None, "the summary came before its time"
+        assert job_queue.acquire_leadership("h", ttl_ms=lease_ms)[0]
+    job_queue.advance_clock(gather_timeout_ms)
+    assert job_queue.next_gather("g0", timeout_s=0).finished == {first.detector}
+    job_queue.complete(second, {"n": 1})  # its lease holds
+    counters = job_queue.status().counters
     assert counters["clock_steps"] >= 2  # A stall of this test counts as a further step.
     assert "leases_lost" not in counters
 
@@ -119,50 +119,50 @@ def test_jobs_and_summaries_keep_their_time_when_the_clock_is_set_ahead_and_back
 @pytest.mark.parametrize("is_back", [False, True], ids=["a pause of all processes", "a step back"])
 def test_the_summary_of_a_complete_exposure_is_due_at_once(server, is_back):
     server.set_ahead(HOUR_S)
-    board = JobQueue(server.valkey.url, "LSSTCam")
-    board.load()
-    board.acquire_leadership("h", ttl_ms=600_000)
-    board.post(make_spec(1, [0]))
-    job = board.claim(worker("w1"))
+    job_queue = JobQueue(server.valkey.url, "LSSTCam")
+    job_queue.load_lua_functions()
+    job_queue.acquire_leadership("h", ttl_ms=600_000)
+    job_queue.post(make_spec(1, [0]))
+    job = job_queue.claim(worker("w1"))
     if not is_back:
         server.set_ahead(HOUR_S + 7)
-    board.complete(job, {"n": 1})
+    job_queue.complete(job, {"n": 1})
     if is_back:
         server.set_ahead(0)
-    gather = board.next_gather("g0", timeout_s=0.05)
+    gather = job_queue.next_gather("g0", timeout_s=0.05)
     assert gather is not None, "the summary waits for the clock"
     assert gather.finished == {0}
-    assert board.status().counters["clock_steps"] == 1
+    assert job_queue.status().counters["clock_steps"] == 1
 
 
 def test_a_dead_head_does_not_stop_the_clock(server):
-    board = JobQueue(server.valkey.url, "LSSTCam", lease_ms=8_000)
-    board.load()
-    board.acquire_leadership("h", ttl_ms=10_000)
-    board.post(make_spec(1, [0]))
-    board.claim(worker("w1"))
+    job_queue = JobQueue(server.valkey.url, "LSSTCam", lease_ms=8_000)
+    job_queue.load_lua_functions()
+    job_queue.acquire_leadership("h", ttl_ms=10_000)
+    job_queue.post(make_spec(1, [0]))
+    job_queue.claim(worker("w1"))
     for ahead_s in (10, 20, 30):
         server.set_ahead(ahead_s)
-        board.tick()
-    assert board.status().counters["leases_lost"] == 1
+        job_queue.tick()
+    assert job_queue.status().counters["leases_lost"] == 1
 
 
 def test_a_standby_takes_over_soon_from_a_dead_head_when_the_clock_is_set_back(server):
     server.set_ahead(HOUR_S)
-    board = JobQueue(server.valkey.url, "LSSTCam")
-    board.load()
-    assert board.acquire_leadership("h0", ttl_ms=2_000)[0]
+    job_queue = JobQueue(server.valkey.url, "LSSTCam")
+    job_queue.load_lua_functions()
+    assert job_queue.acquire_leadership("h0", ttl_ms=2_000)[0]
     server.set_ahead(0)
-    token, wait_s = board.acquire_leadership("h1", ttl_ms=2_000)
+    token, wait_s = job_queue.acquire_leadership("h1", ttl_ms=2_000)
     assert token == 0
     assert wait_s <= 2.0
 
 
 def test_a_head_stays_the_leader_when_the_clock_is_stepped(server):
-    board = JobQueue(server.valkey.url, "LSSTCam")
-    board.load()
-    token = board.acquire_leadership("h0", ttl_ms=2_000)[0]
+    job_queue = JobQueue(server.valkey.url, "LSSTCam")
+    job_queue.load_lua_functions()
+    token = job_queue.acquire_leadership("h0", ttl_ms=2_000)[0]
     for ahead_s in (HOUR_S, 0):
         server.set_ahead(ahead_s)
-        assert board.acquire_leadership("h1", ttl_ms=2_000)[0] == 0
-        assert board.acquire_leadership("h0", ttl_ms=2_000)[0] == token
+        assert job_queue.acquire_leadership("h1", ttl_ms=2_000)[0] == 0
+        assert job_queue.acquire_leadership("h0", ttl_ms=2_000)[0] == token

@@ -43,21 +43,21 @@ def disturb_call(queue: JobQueue, disturb: Callable[[JobQueue], object], n_funct
     return outcome
 
 
-def disturb_each_stage(make_board: Callable[[], JobQueue], disturb: Callable[[JobQueue], object]) -> Iterator[str]:
+def disturb_each_stage(make_job_queue: Callable[[], JobQueue], disturb: Callable[[JobQueue], object]) -> Iterator[str]:
     """Yield the outcome of a call for each stage at which it can be disturbed."""
     for n_functions in itertools.count():
-        queue = make_board()
+        queue = make_job_queue()
         queue.last_event_id()
         if (outcome := disturb_call(queue, disturb, n_functions)) is None:
             return
         yield outcome
 
 
-def test_a_client_can_be_closed_at_any_stage_of_a_call(make_board):
+def test_a_client_can_be_closed_at_any_stage_of_a_call(make_job_queue):
     outcomes = set()
 
     def has_interrupted_a_call() -> bool:
-        outcomes.update(disturb_each_stage(make_board, JobQueue.close))
+        outcomes.update(disturb_each_stage(make_job_queue, JobQueue.close))
         return "error" in outcomes
 
     # On a busy machine, the closing thread could be too late at every stage of one round.
@@ -65,9 +65,9 @@ def test_a_client_can_be_closed_at_any_stage_of_a_call(make_board):
     assert outcomes == {"result", "error"}
 
 
-def test_a_call_succeeds_if_another_thread_fails_over_at_any_stage(make_board, valkey):
+def test_a_call_succeeds_if_another_thread_fails_over_at_any_stage(make_job_queue, valkey):
     def redirect_once(prefix: str):
         yield Command(("SET", f"{prefix}redirect", "1"))
         yield Command(("EVAL", REDIRECT_ONCE, 1, f"{prefix}redirect", urlsplit(valkey.url).netloc.rpartition("@")[2]))
 
-    assert set(disturb_each_stage(make_board, lambda queue: queue.execute(redirect_once))) == {"result"}
+    assert set(disturb_each_stage(make_job_queue, lambda queue: queue.execute(redirect_once))) == {"result"}

@@ -13,7 +13,7 @@ from rapid.head.services.protocol import LeaderContext
 from rapid.job_queue.client import AsyncJobQueue
 from rapid.job_queue.models import EventKind
 from rapid.stores.results.store import open_results
-from tests.integration.rapid.job_queue.conftest import make_key, make_spec, worker
+from tests.support.job_queue.jobs import make_key, make_spec, worker
 from tests.support.records import WHEN, make_result
 from tests.support.waiting import TIMEOUT_S
 
@@ -59,28 +59,30 @@ def results(tmp_path, monkeypatch):
 
 @contextlib.asynccontextmanager
 async def recording(valkey, results):
-    async with AsyncJobQueue(valkey.url, "LSSTCam") as board:
-        keeper = asyncio.create_task(FailureRecorder(LeaderContext(load_camera("LSSTCam"), board, results.store)).run())
+    async with AsyncJobQueue(valkey.url, "LSSTCam") as job_queue:
+        keeper = asyncio.create_task(
+            FailureRecorder(LeaderContext(load_camera("LSSTCam"), job_queue, results.store)).run()
+        )
         try:
-            yield board
+            yield job_queue
         finally:
             keeper.cancel()
             await asyncio.gather(keeper, return_exceptions=True)
 
 
-def lose_a_job(board) -> None:
+def lose_a_job(job_queue) -> None:
     """Let a worker stop responding during the only attempt of a job."""
-    board.post(make_spec(1, [0], max_attempts=1))
-    assert board.claim(worker()) is not None
-    board.advance_clock(60_000)
-    board.tick()
+    job_queue.post(make_spec(1, [0], max_attempts=1))
+    assert job_queue.claim(worker()) is not None
+    job_queue.advance_clock(60_000)
+    job_queue.tick()
     # The dead letter may be gone already, because a running recorder retries a job whose result is stored.
-    assert [event.kind for event in board.events("0", timeout_s=0)].count(EventKind.JOB_FAILED) == 1
+    assert [event.kind for event in job_queue.events("0", timeout_s=0)].count(EventKind.JOB_FAILED) == 1
 
 
-async def test_a_job_whose_worker_stopped_responding_is_recorded_as_failed(board, valkey, results):
+async def test_a_job_whose_worker_stopped_responding_is_recorded_as_failed(job_queue, valkey, results):
     async with recording(valkey, results):
-        await asyncio.to_thread(lose_a_job, board)
+        await asyncio.to_thread(lose_a_job, job_queue)
         await results.wait_for({JOB})
     (row,) = results.store.failures("LSSTCam")
     assert (row["exposure"], row["detector"], row["pipeline"]) == (make_key(1).exposure_id, 0, "quicklook")
@@ -88,57 +90,59 @@ async def test_a_job_whose_worker_stopped_responding_is_recorded_as_failed(board
     assert row["document"]["raw_uri"] == "/raws/1/0.fits"
 
 
-async def test_a_new_leader_finds_an_earlier_failure(board, valkey, results):
-    await asyncio.to_thread(lose_a_job, board)
+async def test_a_new_leader_finds_an_earlier_failure(job_queue, valkey, results):
+    await asyncio.to_thread(lose_a_job, job_queue)
     async with recording(valkey, results):
         await results.wait_for({JOB})
 
 
-async def test_a_failure_is_removed_after_a_successful_retry(board, valkey, results):
+async def test_a_failure_is_removed_after_a_successful_retry(job_queue, valkey, results):
     async with recording(valkey, results):
-        await asyncio.to_thread(lose_a_job, board)
+        await asyncio.to_thread(lose_a_job, job_queue)
         await results.wait_for({JOB})
-        board.retry_dead_letter(JOB)
-        job = await asyncio.to_thread(board.claim, worker("w1"), timeout_s=TIMEOUT_S)
-        board.complete(job, {})
+        job_queue.retry_dead_letter(JOB)
+        job = await asyncio.to_thread(job_queue.claim, worker("w1"), timeout_s=TIMEOUT_S)
+        job_queue.complete(job, {})
         await results.wait_for(set())
 
 
-async def test_a_job_whose_result_is_stored_is_retried_and_not_recorded_as_failed(board, valkey, results):
+async def test_a_job_whose_result_is_stored_is_retried_and_not_recorded_as_failed(job_queue, valkey, results):
     results.store.put_result(make_result(1, 0))
     async with recording(valkey, results):
-        await asyncio.to_thread(lose_a_job, board)
-        job = await asyncio.to_thread(board.claim, worker("w1"), timeout_s=TIMEOUT_S)
+        await asyncio.to_thread(lose_a_job, job_queue)
+        job = await asyncio.to_thread(job_queue.claim, worker("w1"), timeout_s=TIMEOUT_S)
         assert job.job_id == JOB
-        board.complete(job, {})
+        job_queue.complete(job, {})
         # A later failure has been recorded, so the recorder has passed this one.
-        board.post(make_spec(2, [0]))
-        other = await asyncio.to_thread(board.claim, worker("w1"), timeout_s=TIMEOUT_S)
-        board.fail(other, PayloadError("bad pixels").to_dict())
+        job_queue.post(make_spec(2, [0]))
+        other = await asyncio.to_thread(job_queue.claim, worker("w1"), timeout_s=TIMEOUT_S)
+        job_queue.fail(other, PayloadError("bad pixels").to_dict())
         await results.wait_for({make_key(2).job_id(0)})
 
 
-async def test_a_job_that_is_given_up_again_is_recorded_as_failed(board, valkey, results):
+async def test_a_job_that_is_given_up_again_is_recorded_as_failed(job_queue, valkey, results):
     results.store.put_result(make_result(1, 0))
     async with recording(valkey, results) as listening:
         last = await listening.last_event_id()
-        await asyncio.to_thread(lose_a_job, board)
-        assert await asyncio.to_thread(board.claim, worker("w1"), timeout_s=TIMEOUT_S)
-        board.advance_clock(60_000)
-        board.tick()
+        await asyncio.to_thread(lose_a_job, job_queue)
+        assert await asyncio.to_thread(job_queue.claim, worker("w1"), timeout_s=TIMEOUT_S)
+        job_queue.advance_clock(60_000)
+        job_queue.tick()
         await results.wait_for({JOB})
         kinds = [event.kind for event in await listening.events(last, timeout_s=1.0)]
     assert kinds.count(EventKind.JOB_FAILED) == 2
 
 
-async def test_a_failure_that_a_worker_wrote_is_removed_if_an_earlier_attempt_stored_its_result(board, valkey, results):
+async def test_a_failure_that_a_worker_wrote_is_removed_if_an_earlier_attempt_stored_its_result(
+    job_queue, valkey, results
+):
     results.store.put_result(make_result(1, 0))
-    await asyncio.to_thread(lose_a_job, board)
+    await asyncio.to_thread(lose_a_job, job_queue)
     results.store.put_failure(
         job_id=JOB, camera="LSSTCam", exposure=make_key(1).exposure_id, detector=0, pipeline="quicklook", attempts=1,
         error={"code": "payload_died"}, failed_at=WHEN,
     )  # fmt: skip
     async with recording(valkey, results):
-        job = await asyncio.to_thread(board.claim, worker("w1"), timeout_s=TIMEOUT_S)
-        board.complete(job, {})
+        job = await asyncio.to_thread(job_queue.claim, worker("w1"), timeout_s=TIMEOUT_S)
+        job_queue.complete(job, {})
         await results.wait_for(set())

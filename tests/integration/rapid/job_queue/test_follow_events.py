@@ -23,11 +23,11 @@ def numbers(events: list[Event]) -> list[object]:
 async def test_events_are_followed_through_an_outage_and_the_gap_is_reported(tmp_path: Path) -> None:
     gaps = asyncio.Event()
     with serve_valkey(tmp_path / "valkey") as server:
-        async with AsyncJobQueue(server.url, "LSSTCam", outage_s=0.2) as board, asyncio.timeout(TIMEOUT_S):
-            await board.load()
-            await board.publish(EventKind.CONTROL_CHANGED, data={"n": "before"})
-            async with board.feed.follow(is_control, on_gap=gaps.set) as follower:
-                await board.publish(EventKind.CONTROL_CHANGED, data={"n": "first"})
+        async with AsyncJobQueue(server.url, "LSSTCam", outage_s=0.2) as job_queue, asyncio.timeout(TIMEOUT_S):
+            await job_queue.load_lua_functions()
+            await job_queue.publish(EventKind.CONTROL_CHANGED, data={"n": "before"})
+            async with job_queue.feed.follow(is_control, on_gap=gaps.set) as follower:
+                await job_queue.publish(EventKind.CONTROL_CHANGED, data={"n": "first"})
                 assert numbers(await follower.read()) == ["first"], "what was there before is not told again"
                 server.kill()
                 await gaps.wait()
@@ -40,7 +40,7 @@ async def test_events_are_followed_through_an_outage_and_the_gap_is_reported(tmp
 
 async def test_a_wait_without_events_times_out(tmp_path: Path) -> None:
     with serve_valkey(tmp_path / "valkey") as server:
-        async with AsyncJobQueue(server.url, "LSSTCam") as board, board.feed.follow(is_control) as follower:
+        async with AsyncJobQueue(server.url, "LSSTCam") as job_queue, job_queue.feed.follow(is_control) as follower:
             assert await follower.read(0.01) == []
 
 
@@ -48,17 +48,17 @@ async def test_followers_share_one_reader_and_a_busy_one_delays_nobody(tmp_path:
     monkeypatch.setattr(event_feed, "MAX_UNREAD", 3)
     gaps = asyncio.Event()
     with serve_valkey(tmp_path / "valkey") as server:
-        async with AsyncJobQueue(server.url, "LSSTCam") as board, asyncio.timeout(TIMEOUT_S):
-            await board.load()
+        async with AsyncJobQueue(server.url, "LSSTCam") as job_queue, asyncio.timeout(TIMEOUT_S):
+            await job_queue.load_lua_functions()
             before = asyncio.all_tasks()
             async with (
-                board.feed.follow(is_control, on_gap=gaps.set) as busy,
-                board.feed.follow(lambda event: event.kind is EventKind.LOG_CHANGED) as other,
+                job_queue.feed.follow(is_control, on_gap=gaps.set) as busy,
+                job_queue.feed.follow(lambda event: event.kind is EventKind.LOG_CHANGED) as other,
             ):
                 (reader,) = (task for task in asyncio.all_tasks() - before if "EventFeed" in repr(task.get_coro()))
                 for n in range(5):
-                    await board.publish(EventKind.CONTROL_CHANGED, data={"n": n})
-                await board.publish(EventKind.LOG_CHANGED, data={"n": "log"})
+                    await job_queue.publish(EventKind.CONTROL_CHANGED, data={"n": n})
+                await job_queue.publish(EventKind.LOG_CHANGED, data={"n": "log"})
                 assert numbers(await other.read()) == ["log"]
                 assert numbers(await busy.read()) == [2, 3, 4]
                 assert gaps.is_set()
@@ -67,23 +67,23 @@ async def test_followers_share_one_reader_and_a_busy_one_delays_nobody(tmp_path:
 
 async def test_an_error_of_the_reader_reaches_its_followers_and_the_next_one_reads_again(tmp_path: Path) -> None:
     with serve_valkey(tmp_path / "valkey") as server:
-        async with AsyncJobQueue(server.url, "LSSTCam") as board, asyncio.timeout(TIMEOUT_S):
-            async with board.feed.follow(lambda event: event.data["missing"]) as follower:
-                await board.publish(EventKind.CONTROL_CHANGED, data={"n": 1})
+        async with AsyncJobQueue(server.url, "LSSTCam") as job_queue, asyncio.timeout(TIMEOUT_S):
+            async with job_queue.feed.follow(lambda event: event.data["missing"]) as follower:
+                await job_queue.publish(EventKind.CONTROL_CHANGED, data={"n": 1})
                 with pytest.raises(KeyError, match="missing"):
                     await follower.read()
-            async with board.feed.follow(is_control) as follower:
-                await board.publish(EventKind.CONTROL_CHANGED, data={"n": 2})
+            async with job_queue.feed.follow(is_control) as follower:
+                await job_queue.publish(EventKind.CONTROL_CHANGED, data={"n": 2})
                 assert numbers(await follower.read()) == [2]
 
 
 async def test_events_arrive_even_if_the_server_lost_its_last_ones_and_its_clock_went_back(tmp_path: Path) -> None:
     with serve_valkey(tmp_path / "valkey") as server:
-        async with AsyncJobQueue(server.url, "LSSTCam") as board:
-            await board.publish(EventKind.CONTROL_CHANGED, data={"n": "before"})
-            ms, _, number = (await board.last_event_id()).partition("-")
+        async with AsyncJobQueue(server.url, "LSSTCam") as job_queue:
+            await job_queue.publish(EventKind.CONTROL_CHANGED, data={"n": "before"})
+            ms, _, number = (await job_queue.last_event_id()).partition("-")
             lost = f"{int(ms) + 3_600_000}-{number}"
-            await board.publish(EventKind.CONTROL_CHANGED, data={"n": "after"})
-            events = await board.events(lost, timeout_s=0.1)
+            await job_queue.publish(EventKind.CONTROL_CHANGED, data={"n": "after"})
+            events = await job_queue.events(lost, timeout_s=0.1)
             assert [event.data["n"] for event in events] == ["before", "after"]
-            assert await board.events(events[-1].event_id, timeout_s=0.1) == []
+            assert await job_queue.events(events[-1].event_id, timeout_s=0.1) == []

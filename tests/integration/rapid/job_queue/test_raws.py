@@ -18,149 +18,151 @@ from rapid.job_queue.redo import list_delayed_jobs, remove_outdated_batch
 from rapid.stores.results.models import DetectorState, DetectorStatus
 from rapid.stores.results.raw_changes import REVISION_KEY
 from rapid.stores.results.store import open_results
-from tests.integration.rapid.job_queue.conftest import make_key, make_spec, worker
+from tests.support.job_queue.jobs import make_key, make_spec, worker
 from tests.support.records import make_result, make_summary
 from tests.support.waiting import wait_until
 
 RAW_MISSING_ERROR = {"code": "not_found", "message": "no raw", "retry": "wait"}
 
 
-def test_a_job_whose_raw_is_missing_is_retried_with_backoff_indefinitely(board: JobQueue) -> None:
-    board.post(make_spec(1, [0]))
-    job, pauses_s = board.claim(worker()), []
+def test_a_job_whose_raw_is_missing_is_retried_with_backoff_indefinitely(job_queue: JobQueue) -> None:
+    job_queue.post(make_spec(1, [0]))
+    job, pauses_s = job_queue.claim(worker()), []
     for _ in range(9):
         assert job.attempt == 1
-        assert board.fail(job, RAW_MISSING_ERROR) == "queued"
-        failed_ms = board.now_ms()
-        while (job := board.claim(worker(), timeout_s=0)) is None:
-            board.advance_clock(round(board.tick() * 1000) + 1)
-            board.tick()
-        pauses_s.append((board.now_ms() - failed_ms) / 1000)
+        assert job_queue.fail(job, RAW_MISSING_ERROR) == "queued"
+        failed_ms = job_queue.now_ms()
+        while (job := job_queue.claim(worker(), timeout_s=0)) is None:
+            job_queue.advance_clock(round(job_queue.tick() * 1000) + 1)
+            job_queue.tick()
+        pauses_s.append((job_queue.now_ms() - failed_ms) / 1000)
     assert pauses_s[0] < 1.5 < pauses_s[2] < pauses_s[4] < 30 < 2 * pauses_s[-1] < 70
-    assert board.dead_letters() == []
-    assert board.complete(job, {}) is None
+    assert job_queue.dead_letters() == []
+    assert job_queue.complete(job, {}) is None
 
 
-def test_a_job_whose_raw_is_missing_until_it_expires_fails_visibly(make_board) -> None:
-    board = make_board(lease_ms=600_000, backlog_age_ms=20_000)
-    board.post(make_spec(1, [0]))
-    waiting = board.claim(worker("w0"))
-    board.fail(waiting, RAW_MISSING_ERROR)
+def test_a_job_whose_raw_is_missing_until_it_expires_fails_visibly(make_job_queue) -> None:
+    job_queue = make_job_queue(lease_ms=600_000, backlog_age_ms=20_000)
+    job_queue.post(make_spec(1, [0]))
+    waiting = job_queue.claim(worker("w0"))
+    job_queue.fail(waiting, RAW_MISSING_ERROR)
 
-    board.advance_clock(21_000)
-    board.tick()
+    job_queue.advance_clock(21_000)
+    job_queue.tick()
 
-    (letter,) = board.dead_letters()
+    (letter,) = job_queue.dead_letters()
     assert (letter.job_id, letter.error["code"]) == (waiting.job_id, "unavailable")
-    assert board.claim(worker("w1"), timeout_s=0) is None
-    assert board.next_gather("g0", timeout_s=0).detectors[waiting.detector].state is DetectorState.FAILED
+    assert job_queue.claim(worker("w1"), timeout_s=0) is None
+    assert job_queue.next_gather("g0", timeout_s=0).detectors[waiting.detector].state is DetectorState.FAILED
 
 
-def test_a_deferred_job_that_fails_is_retried_and_then_changes_the_summary(board: JobQueue) -> None:
-    board.post(make_spec(1, [0]))
-    board.settle(make_key(1), DetectorState.SUPERSEDED, {0: "deferred"})
-    board.complete_gather(board.next_gather("g0", timeout_s=0))
+def test_a_deferred_job_that_fails_is_retried_and_then_changes_the_summary(job_queue: JobQueue) -> None:
+    job_queue.post(make_spec(1, [0]))
+    job_queue.settle(make_key(1), DetectorState.SUPERSEDED, {0: "deferred"})
+    job_queue.complete_gather(job_queue.next_gather("g0", timeout_s=0))
 
-    assert board.release(board.claim(worker()), count_attempt=True) == "queued"
-    assert board.fail(board.claim(worker()), {"code": "broken", "retry": "never"}) == "dead"
+    assert job_queue.release(job_queue.claim(worker()), count_attempt=True) == "queued"
+    assert job_queue.fail(job_queue.claim(worker()), {"code": "broken", "retry": "never"}) == "dead"
 
-    board.advance_clock(60_000)
-    assert board.next_gather("g0", timeout_s=0).detectors[0].state is DetectorState.FAILED
+    job_queue.advance_clock(60_000)
+    assert job_queue.next_gather("g0", timeout_s=0).detectors[0].state is DetectorState.FAILED
 
 
-def test_a_batch_of_an_earlier_revision_is_removed_with_all_its_jobs(board: JobQueue) -> None:
+def test_a_batch_of_an_earlier_revision_is_removed_with_all_its_jobs(job_queue: JobQueue) -> None:
     key = make_key(1)
-    board.post(make_spec(1, [0, 1, 2, 3, 4], arrived=[0, 1, 2, 3]).model_copy(update={"version": 2}))
-    board.fail(board.claim(worker("w0")), RAW_MISSING_ERROR)
-    board.fail(board.claim(worker("w0")), {"code": "broken", "retry": "never"})
-    running = board.claim(worker("w1"))
+    job_queue.post(make_spec(1, [0, 1, 2, 3, 4], arrived=[0, 1, 2, 3]).model_copy(update={"version": 2}))
+    job_queue.fail(job_queue.claim(worker("w0")), RAW_MISSING_ERROR)
+    job_queue.fail(job_queue.claim(worker("w0")), {"code": "broken", "retry": "never"})
+    running = job_queue.claim(worker("w1"))
 
-    assert board.execute(remove_outdated_batch, key, revision=1) == 2
+    assert job_queue.execute(remove_outdated_batch, key, revision=1) == 2
 
-    assert (board.state(key), board.dead_letters(), board.execute(list_delayed_jobs)) == (None, [], [])
-    assert board.claim(worker("w0"), timeout_s=0) is None
+    assert (job_queue.state(key), job_queue.dead_letters(), job_queue.execute(list_delayed_jobs)) == (None, [], [])
+    assert job_queue.claim(worker("w0"), timeout_s=0) is None
     with pytest.raises(LeaseLostError):
-        board.complete(running, {})
+        job_queue.complete(running, {})
 
 
-def test_a_batch_of_the_present_revision_stays(board: JobQueue) -> None:
-    board.post(make_spec(1, [0]).model_copy(update={"control": {REVISION_KEY: 3}}))
-    board.execute(remove_outdated_batch, make_key(1), revision=3)
-    assert board.state(make_key(1)) is not None
+def test_a_batch_of_the_present_revision_stays(job_queue: JobQueue) -> None:
+    job_queue.post(make_spec(1, [0]).model_copy(update={"control": {REVISION_KEY: 3}}))
+    job_queue.execute(remove_outdated_batch, make_key(1), revision=3)
+    assert job_queue.state(make_key(1)) is not None
 
-    board.execute(remove_outdated_batch, make_key(1))
-    assert board.state(make_key(1)) is None
+    job_queue.execute(remove_outdated_batch, make_key(1))
+    assert job_queue.state(make_key(1)) is None
 
 
-def test_an_operator_can_discard_jobs_that_wait_run_or_are_queued(board: JobQueue, valkey) -> None:
+def test_an_operator_can_discard_jobs_that_wait_run_or_are_queued(job_queue: JobQueue, valkey) -> None:
     def run(*arguments: str):
-        return CliRunner().invoke(app, ["jobs", *arguments, "--camera", board.instrument, "--redis", valkey.url])
+        return CliRunner().invoke(app, ["jobs", *arguments, "--camera", job_queue.instrument, "--redis", valkey.url])
 
-    board.post(make_spec(1, [0, 1, 2, 3]))
-    board.complete(board.claim(worker()), {})
-    waiting = board.claim(worker())
-    board.fail(waiting, RAW_MISSING_ERROR)
-    running = board.claim(worker())
+    job_queue.post(make_spec(1, [0, 1, 2, 3]))
+    job_queue.complete(job_queue.claim(worker()), {})
+    waiting = job_queue.claim(worker())
+    job_queue.fail(waiting, RAW_MISSING_ERROR)
+    running = job_queue.claim(worker())
     assert f"waiting   {waiting.job_id}" in run("failed").output
 
     assert run("discard", waiting.job_id).exit_code == 0
     assert [run("discard", job_id).exit_code for job_id in (waiting.job_id, "nonsense", "a.1.b.c")] == [1, 1, 1]
     assert run("discard", make_key(1).id).exit_code == 0
 
-    states = Counter(status.state for status in board.next_gather("g0", timeout_s=0).detectors.values())
+    states = Counter(status.state for status in job_queue.next_gather("g0", timeout_s=0).detectors.values())
     assert states == {DetectorState.FINISHED: 1, DetectorState.FAILED: 3}
     with pytest.raises(LeaseLostError):
-        board.complete(running, {})
+        job_queue.complete(running, {})
 
 
 @pytest.mark.parametrize("version", [0, 2])
-async def test_a_result_that_redis_lost_in_a_power_cut_is_restored(board: JobQueue, valkey, tmp_path, version) -> None:
+async def test_a_result_that_redis_lost_in_a_power_cut_is_restored(
+    job_queue: JobQueue, valkey, tmp_path, version
+) -> None:
     exposure = make_key(1).exposure_id
-    board.post(
+    job_queue.post(
         make_spec(1, [0, 1, 2, 3], arrived=[0, 1, 3])
     )  # the raws of 1 and 2 were repaired or late, and Redis lost that
-    board.settle(make_key(1), DetectorState.QUARANTINED, {1: "cut off"})
-    board.complete(board.claim(worker("w0")), {"sky_level_adu": 1.0})
-    left = ({0, 3} - board.state(make_key(1)).finished).pop()
+    job_queue.settle(make_key(1), DetectorState.QUARANTINED, {1: "cut off"})
+    job_queue.complete(job_queue.claim(worker("w0")), {"sky_level_adu": 1.0})
+    left = ({0, 3} - job_queue.state(make_key(1)).finished).pop()
     results = open_results(str(tmp_path / "results.sqlite"))
     for detector in (0, 1, 2, 3):
         results.put_result(make_result(exposure=exposure, detector=detector))
     if version:
         results.put_summary(make_summary(exposure=exposure, version=version, n_finished=4))
-    head = AsyncJobQueue(valkey.url, board.instrument)
+    head = AsyncJobQueue(valkey.url, job_queue.instrument)
     comparing = asyncio.create_task(LostResultRestorer(LeaderContext(load_camera("LSSTCam"), head, results)).run())
     for _ in range(100):
-        if len(board.state(make_key(1)).finished) == 3:
+        if len(job_queue.state(make_key(1)).finished) == 3:
             break
         await asyncio.wait({comparing}, timeout=0.05)
     comparing.cancel()
     await asyncio.gather(comparing, return_exceptions=True)
-    state = board.state(make_key(1))
+    state = job_queue.state(make_key(1))
     assert state.finished == {0, 1, 2, 3} - {left}  # its job is in the queue and will end there
     assert state.version == version
-    assert board.complete(board.claim(worker("w0")), {}) is None
-    gather = board.next_gather("g0", timeout_s=0)
+    assert job_queue.complete(job_queue.claim(worker("w0")), {}) is None
+    gather = job_queue.next_gather("g0", timeout_s=0)
     assert (gather is None) is (version > 0)  # the stored summary has them all
     if gather is not None:
         assert gather.finished == {0, 1, 2, 3}
-        board.complete_gather(gather, {})
+        job_queue.complete_gather(gather, {})
     await head.close()
     results.close()
 
 
 async def test_a_summary_that_is_older_than_a_result_is_made_again_after_a_loss_of_redis(
-    board: JobQueue, valkey, tmp_path, monkeypatch
+    job_queue: JobQueue, valkey, tmp_path, monkeypatch
 ) -> None:
     monkeypatch.setattr("rapid.head.services.lost_results.DUE_INTERVAL_S", 0.01)
     statuses = {0: DetectorStatus(state=DetectorState.FINISHED), 1: DetectorStatus(state=DetectorState.WAITING)}
-    head = AsyncJobQueue(valkey.url, board.instrument)
+    head = AsyncJobQueue(valkey.url, job_queue.instrument)
     with closing(open_results(str(tmp_path / "results.sqlite"))) as results:
         results.put_summary(make_summary(exposure=make_key(1).exposure_id, detectors=statuses, is_complete=False))
         results.put_result(make_result(exposure=make_key(1).exposure_id, detector=0))
         async with background_tasks(LostResultRestorer(LeaderContext(load_camera("LSSTCam"), head, results)).run()):
-            await asyncio.to_thread(wait_until, lambda: board.state(make_key(1)))
+            await asyncio.to_thread(wait_until, lambda: job_queue.state(make_key(1)))
     await head.close()
 
-    board.advance_clock(120_000)
-    gather = board.next_gather("g0", timeout_s=0)
+    job_queue.advance_clock(120_000)
+    gather = job_queue.next_gather("g0", timeout_s=0)
     assert (gather.version, gather.finished, gather.expected) == (2, {0}, {0, 1})

@@ -1,5 +1,6 @@
 """Arbitrary interleavings of operations on a real Valkey agree with a plain model, and keep the queue's invariants."""
 
+import json
 import os
 from collections.abc import Iterator
 
@@ -21,9 +22,9 @@ from rapid.job_queue.client import JobQueue
 from rapid.job_queue.models import GatherJob, Job, Priority, WorkerMode
 from rapid.job_queue.valkey import EmbeddedValkey
 from rapid.stores.results.models import DetectorState
-from tests.integration.rapid.job_queue.conftest import make_key, make_spec, worker
-from tests.integration.rapid.job_queue.invariants import check_board
-from tests.integration.rapid.job_queue.model import (
+from tests.support.job_queue.invariants import check_job_queue
+from tests.support.job_queue.jobs import make_key, make_spec, worker
+from tests.support.job_queue.model import (
     GATHER_LEASE_S,
     LEASE_S,
     NEWEST_EXPOSURE_TTL_S,
@@ -44,14 +45,14 @@ def locate_job(job: Job) -> tuple[int, int]:
 
 
 def make_machine(server: EmbeddedValkey) -> type[RuleBasedStateMachine]:
-    class BoardMachine(RuleBasedStateMachine):
+    class JobQueueMachine(RuleBasedStateMachine):
         @initialize()
         def begin(self) -> None:
             flush(server)
             self.client = redis.Redis.from_url(server.url)
             settings_of_all = {"lease_ms": LEASE_S * 1000, "grace_ms": 0}
             self.head = JobQueue(server.url, "LSSTCam", **settings_of_all)
-            self.boards = {name: JobQueue(server.url, "LSSTCam", **settings_of_all) for name in WORKERS}
+            self.job_queues = {name: JobQueue(server.url, "LSSTCam", **settings_of_all) for name in WORKERS}
             self.head.freeze_clock()  # a slow machine must not be taken for time that passes
             self.model = Model()
             self.jobs: dict[str, list[Job]] = {}
@@ -61,8 +62,8 @@ def make_machine(server: EmbeddedValkey) -> type[RuleBasedStateMachine]:
 
         def teardown(self) -> None:
             if hasattr(self, "head"):
-                for board in (self.head, *self.boards.values()):
-                    board.close()
+                for job_queue in (self.head, *self.job_queues.values()):
+                    job_queue.close()
                 self.client.close()
 
         def run_timers(self) -> None:
@@ -70,7 +71,15 @@ def make_machine(server: EmbeddedValkey) -> type[RuleBasedStateMachine]:
             while self.head.tick() == 0:
                 pass
             self.model.expire()
+            self.read_deadlines()
             self.check_assigned_jobs()
+
+        def read_deadlines(self) -> None:
+            """Tell the model which failed jobs have waited long enough. That depends on the order of the timers."""
+            for seq_num, detector in self.model.slots("queued"):
+                record = self.client.hget(f"{self.head.prefix}attempts:{make_key(seq_num).id}", f"failed:{detector}")
+                slot, failures = self.model.slot((seq_num, detector)), json.loads(record or "{}")
+                slot.is_open, slot.is_overdue = failures.get("is_open", True), failures.get("is_overdue", False)
 
         def check_assigned_jobs(self) -> None:
             parked = set(self.model.parked)
@@ -120,7 +129,7 @@ def make_machine(server: EmbeddedValkey) -> type[RuleBasedStateMachine]:
         @rule(name=st.sampled_from(WORKERS), limit=st.integers(1, 4))
         def claim(self, name: str, limit: int) -> None:
             self.run_timers()
-            jobs = self.boards[name].claim_many(worker(name), limit)
+            jobs = self.job_queues[name].claim_many(worker(name), limit)
             self.model.last_heartbeats[name] = self.model.now
             self.model.silent.discard(name)
             self.check_assignment(name, jobs, limit)
@@ -175,7 +184,7 @@ def make_machine(server: EmbeddedValkey) -> type[RuleBasedStateMachine]:
                 return
             refused = self.lost[-1:] if late else []
             results = [(job, {"n": 1.0}) for job in [*done, *refused]]
-            answer = self.boards[name].complete_many(results, claim_limit=claim_limit)
+            answer = self.job_queues[name].complete_many(results, claim_limit=claim_limit)
             assert answer.refused == {job.job_id for job in refused} - {job.job_id for job in done}
             for job in done:
                 self.model.finish(locate_job(job))
@@ -223,7 +232,7 @@ def make_machine(server: EmbeddedValkey) -> type[RuleBasedStateMachine]:
             job, *left = jobs
             self.keep(name, left)
             job_key = locate_job(job)
-            outcome = self.boards[name].fail(job, {"code": "bad", "message": "bad", "retry": retry})
+            outcome = self.job_queues[name].fail(job, {"code": "bad", "message": "bad", "retry": retry})
             self.model.last_heartbeats[name] = self.model.now
             if retry == "ignore":
                 self.model.slot(job_key).state = "excluded"
@@ -243,7 +252,7 @@ def make_machine(server: EmbeddedValkey) -> type[RuleBasedStateMachine]:
                 return
             job, *left = jobs
             self.keep(name, left)
-            outcome = self.boards[name].release(job, count_attempt=counted)
+            outcome = self.job_queues[name].release(job, count_attempt=counted)
             self.model.last_heartbeats[name] = self.model.now
             assert outcome == self.model.requeue_or_fail(locate_job(job), "counted" if counted else "free")
             self.check_assigned_jobs()
@@ -254,7 +263,7 @@ def make_machine(server: EmbeddedValkey) -> type[RuleBasedStateMachine]:
             jobs = self.running(name)
             if not jobs:
                 return
-            assert self.boards[name].heartbeat(name, *jobs).held == (name in self.model.last_heartbeats)
+            assert self.job_queues[name].heartbeat(name, *jobs).held == (name in self.model.last_heartbeats)
             if name in self.model.last_heartbeats:
                 self.model.last_heartbeats[name] = self.model.now
                 for job in jobs:
@@ -378,7 +387,7 @@ def make_machine(server: EmbeddedValkey) -> type[RuleBasedStateMachine]:
         def queue_agrees_with_model(self) -> None:
             if not hasattr(self, "model"):
                 return
-            check_board(self.client)
+            check_job_queue(self.client)
             for seq_num, batch in self.model.batches.items():
                 state = self.head.state(make_key(seq_num))
                 assert state is not None
@@ -388,7 +397,7 @@ def make_machine(server: EmbeddedValkey) -> type[RuleBasedStateMachine]:
                 assert state.version == batch.version
                 assert state.gathering == (batch.gathering is not None)
 
-    return BoardMachine
+    return JobQueueMachine
 
 
 @pytest.fixture
@@ -402,11 +411,11 @@ def test_the_job_queue_agrees_with_the_model(machine: type[RuleBasedStateMachine
     run_state_machine_as_test(
         machine,
         settings=settings(
-            max_examples=int(os.environ.get("RAPID_BOARD_EXAMPLES", "60")),
+            max_examples=int(os.environ.get("RAPID_QUEUE_EXAMPLES", "60")),
             stateful_step_count=40,
             deadline=None,
             suppress_health_check=list(HealthCheck),
-            derandomize="RAPID_BOARD_EXAMPLES" not in os.environ,
+            derandomize="RAPID_QUEUE_EXAMPLES" not in os.environ,
             database=None,
         ),
     )

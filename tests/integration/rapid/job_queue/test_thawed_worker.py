@@ -9,7 +9,7 @@ from rapid.stores.results.store import open_results
 from rapid.worker.messages import ChildReply, ChildSettings
 from rapid.worker.metrics import WorkerMetrics
 from rapid.worker.role import Worker, _Outcome
-from tests.integration.rapid.job_queue.conftest import make_spec, worker
+from tests.support.job_queue.jobs import make_spec, worker
 from tests.support.records import make_result
 
 
@@ -21,7 +21,7 @@ def results(tmp_path):
 
 
 @pytest.fixture
-async def thawed(board, valkey, results, tmp_path):
+async def thawed(job_queue, valkey, results, tmp_path):
     """Create a worker whose last heartbeat was before this machine was started."""
     async with AsyncJobQueue(valkey.url, "LSSTCam") as own:
         settings = ChildSettings(results_url="", products_url=str(tmp_path), calibs_path=tmp_path)
@@ -29,13 +29,13 @@ async def thawed(board, valkey, results, tmp_path):
 
 
 @pytest.mark.parametrize("is_lost", [True, False], ids=["the job is lost", "the job is still its own"])
-async def test_a_thawed_worker_checks_its_lease_before_it_stores(board, thawed, results, is_lost):
-    board.post(make_spec(1, [0], max_attempts=1))
-    job = board.claim(worker())
+async def test_a_thawed_worker_checks_its_lease_before_it_stores(job_queue, thawed, results, is_lost):
+    job_queue.post(make_spec(1, [0], max_attempts=1))
+    job = job_queue.claim(worker())
     outcome = _Outcome(ChildReply(result=make_result(1, 0)))
     if is_lost:
-        board.advance_clock(60_000)
-        board.tick()
+        job_queue.advance_clock(60_000)
+        job_queue.tick()
         with pytest.raises(LeaseLostError):
             await thawed._store_result(job, outcome, ())
     else:

@@ -10,7 +10,7 @@ from rapid.job_queue.redo import redo
 from rapid.job_queue.settings import BACKLOG_AGE_MS, BATCH_TTL_MS
 from rapid.job_queue.waiting import list_newly_quarantined
 from rapid.stores.results.models import DetectorState
-from tests.integration.rapid.job_queue.conftest import make_key, make_spec, worker
+from tests.support.job_queue.jobs import make_key, make_spec, worker
 
 HOUR_MS = 3_600_000
 METRICS = {"n_stars": 7}
@@ -29,168 +29,168 @@ def list_detector_keys(valkey):
         yield list_kinds
 
 
-def run_jobs(board: JobQueue) -> list[str]:
+def run_jobs(job_queue: JobQueue) -> list[str]:
     """Complete all jobs that a worker can take, and return their raws."""
     raws = []
-    while job := board.claim(worker(pools=("science", "build"))):
-        board.complete(job, METRICS)
+    while job := job_queue.claim(worker(pools=("science", "build"))):
+        job_queue.complete(job, METRICS)
         raws.append(job.raw_uri)
     return raws
 
 
-def run_gathers(board: JobQueue) -> list[GatherJob]:
+def run_gathers(job_queue: JobQueue) -> list[GatherJob]:
     gathers = []
-    while gather := board.next_gather("g0", timeout_s=0):
-        board.complete_gather(gather)
+    while gather := job_queue.next_gather("g0", timeout_s=0):
+        job_queue.complete_gather(gather)
         gathers.append(gather)
     return gathers
 
 
-def pass_time(board: JobQueue, duration_ms: int) -> None:
-    board.advance_clock(duration_ms)
-    while board.tick() == 0:
+def pass_time(job_queue: JobQueue, duration_ms: int) -> None:
+    job_queue.advance_clock(duration_ms)
+    while job_queue.tick() == 0:
         pass
 
 
-def post_newer_batches(board: JobQueue, n_batches: int = N_RECENT_BATCHES, *, first: int = 1000) -> None:
+def post_newer_batches(job_queue: JobQueue, n_batches: int = N_RECENT_BATCHES, *, first: int = 1000) -> None:
     """Enqueue batches that wait for their raws for ever."""
     for seq_num in range(first, first + n_batches):
-        board.advance_clock(1)
-        board.post(make_spec(seq_num, [0], arrived=[], deadline_ms=10 * BATCH_TTL_MS))
+        job_queue.advance_clock(1)
+        job_queue.post(make_spec(seq_num, [0], arrived=[], deadline_ms=10 * BATCH_TTL_MS))
 
 
-def process(board: JobQueue, seq_num: int = 1, **fields: object) -> BatchKey:
+def process(job_queue: JobQueue, seq_num: int = 1, **fields: object) -> BatchKey:
     """Enqueue a batch, run its jobs, and make its summary, however many of its raws are missing."""
     spec = make_spec(seq_num, **fields)
-    board.post(spec)
-    run_jobs(board)
-    board.advance_clock(spec.gather_timeout_ms)
-    run_gathers(board)
+    job_queue.post(spec)
+    run_jobs(job_queue)
+    job_queue.advance_clock(spec.gather_timeout_ms)
+    run_gathers(job_queue)
     return spec.key
 
 
-def test_a_finished_batch_is_trimmed_with_its_summary(board, list_detector_keys):
-    board.post(make_spec(1))
-    run_jobs(board)
-    whole = board.state(make_key(1))
+def test_a_finished_batch_is_trimmed_with_its_summary(job_queue, list_detector_keys):
+    job_queue.post(make_spec(1))
+    run_jobs(job_queue)
+    whole = job_queue.state(make_key(1))
 
-    (gather,) = run_gathers(board)
+    (gather,) = run_gathers(job_queue)
 
     assert gather.results == dict.fromkeys(range(3), METRICS)
     assert list_detector_keys(make_key(1)) == ["raws", "leases"]
-    assert board.state(make_key(1)) == whole.model_copy(update={"metrics": {}, "version": 1, "changed": False})
+    assert job_queue.state(make_key(1)) == whole.model_copy(update={"metrics": {}, "version": 1, "changed": False})
 
 
-def test_a_batch_that_lacks_a_raw_is_trimmed_when_a_new_display_no_longer_reads_it(board, list_detector_keys):
-    key = process(board, arrived=[0, 1])
-    post_newer_batches(board, N_RECENT_BATCHES - 1)
-    whole = board.state(key)
+def test_a_batch_that_lacks_a_raw_is_trimmed_when_a_new_display_no_longer_reads_it(job_queue, list_detector_keys):
+    key = process(job_queue, arrived=[0, 1])
+    post_newer_batches(job_queue, N_RECENT_BATCHES - 1)
+    whole = job_queue.state(key)
     assert whole.metrics == dict.fromkeys(range(2), METRICS)
 
-    post_newer_batches(board, 1, first=2000)
+    post_newer_batches(job_queue, 1, first=2000)
 
     assert list_detector_keys(key) == []
-    assert board.state(key) == whole.model_copy(update={"metrics": {}})
+    assert job_queue.state(key) == whole.model_copy(update={"metrics": {}})
 
 
-def test_the_newest_exposure_stays_for_the_status_while_older_ones_are_enqueued(board):
-    key = process(board, 5000)
-    post_newer_batches(board)
-    pass_time(board, 48 * HOUR_MS)
-    assert board.newest() == [key]
+def test_the_newest_exposure_stays_for_the_status_while_older_ones_are_enqueued(job_queue):
+    key = process(job_queue, 5000)
+    post_newer_batches(job_queue)
+    pass_time(job_queue, 48 * HOUR_MS)
+    assert job_queue.newest() == [key]
 
 
-def test_the_backlog_leaves_no_metrics_behind_even_without_a_gather(board, list_detector_keys):
-    board.post(make_spec(1))
-    post_newer_batches(board)
-    assert len(run_jobs(board)) == 3
+def test_the_backlog_leaves_no_metrics_behind_even_without_a_gather(job_queue, list_detector_keys):
+    job_queue.post(make_spec(1))
+    post_newer_batches(job_queue)
+    assert len(run_jobs(job_queue)) == 3
     assert "metrics" not in list_detector_keys(make_key(1))
 
-    (gather,) = run_gathers(board)
+    (gather,) = run_gathers(job_queue)
 
     assert gather.finished == {0, 1, 2}
     assert list_detector_keys(make_key(1)) == []
 
 
-def test_the_time_of_the_last_result_outlives_the_leases(board):
-    board.post(make_spec(1))
-    board.complete(board.claim(worker()), METRICS)
-    last_ms = board.advance_clock(1000)
-    run_jobs(board)
-    post_newer_batches(board)
-    assert board.state(make_key(1)).last_result_ms == last_ms
+def test_the_time_of_the_last_result_outlives_the_leases(job_queue):
+    job_queue.post(make_spec(1))
+    job_queue.complete(job_queue.claim(worker()), METRICS)
+    last_ms = job_queue.advance_clock(1000)
+    run_jobs(job_queue)
+    post_newer_batches(job_queue)
+    assert job_queue.state(make_key(1)).last_result_ms == last_ms
 
 
-def test_a_duplicate_of_a_trimmed_batch_repeats_nothing(board):
-    process(board)
-    post_newer_batches(board)
+def test_a_duplicate_of_a_trimmed_batch_repeats_nothing(job_queue):
+    process(job_queue)
+    post_newer_batches(job_queue)
 
-    assert board.post(make_spec(1)).queued == 0
-    assert (run_jobs(board), run_gathers(board)) == ([], [])
+    assert job_queue.post(make_spec(1)).queued == 0
+    assert (run_jobs(job_queue), run_gathers(job_queue)) == ([], [])
 
 
-def test_a_late_raw_of_a_trimmed_batch_gets_a_summary_with_all_detectors(board, list_detector_keys):
-    key = process(board, arrived=[0, 1])
-    post_newer_batches(board)
-    pass_time(board, 48 * HOUR_MS)
+def test_a_late_raw_of_a_trimmed_batch_gets_a_summary_with_all_detectors(job_queue, list_detector_keys):
+    key = process(job_queue, arrived=[0, 1])
+    post_newer_batches(job_queue)
+    pass_time(job_queue, 48 * HOUR_MS)
 
-    board.arrive(key, {2: "/late.fits"})
+    job_queue.arrive(key, {2: "/late.fits"})
 
-    assert run_jobs(board) == ["/late.fits"]
-    (gather,) = run_gathers(board)
+    assert run_jobs(job_queue) == ["/late.fits"]
+    (gather,) = run_gathers(job_queue)
     assert (gather.version, gather.finished) == (2, {0, 1, 2})
     assert list_detector_keys(key) == []
 
 
-def test_running_failed_and_deferred_jobs_keep_their_raws(make_board):
-    board = make_board(lease_ms=HOUR_MS)
-    board.post(make_spec(1, range(4), superseded={0: "not in the pattern"}))
-    board.complete(board.claim(worker()), METRICS)
-    board.fail(failed := board.claim(worker()), FAILURE)
-    running = board.claim(worker("w1"))
+def test_running_failed_and_deferred_jobs_keep_their_raws(make_job_queue):
+    job_queue = make_job_queue(lease_ms=HOUR_MS)
+    job_queue.post(make_spec(1, range(4), superseded={0: "not in the pattern"}))
+    job_queue.complete(job_queue.claim(worker()), METRICS)
+    job_queue.fail(failed := job_queue.claim(worker()), FAILURE)
+    running = job_queue.claim(worker("w1"))
 
-    post_newer_batches(board)
+    post_newer_batches(job_queue)
 
-    assert board.heartbeat("w1", running).held
-    board.complete(running, METRICS)
-    board.retry_dead_letter(failed.job_id)
-    assert sorted(run_jobs(board)) == ["/raws/1/0.fits", failed.raw_uri]
+    assert job_queue.heartbeat("w1", running).held
+    job_queue.complete(running, METRICS)
+    job_queue.retry_dead_letter(failed.job_id)
+    assert sorted(run_jobs(job_queue)) == ["/raws/1/0.fits", failed.raw_uri]
 
 
-def test_jobs_that_have_left_the_backlog_are_trimmed(board, list_detector_keys):
-    board.set_mode(WorkerMode.WAITING)
-    key = process(board, superseded={0: "not in the pattern"})
-    post_newer_batches(board)
+def test_jobs_that_have_left_the_backlog_are_trimmed(job_queue, list_detector_keys):
+    job_queue.set_mode(WorkerMode.WAITING)
+    key = process(job_queue, superseded={0: "not in the pattern"})
+    post_newer_batches(job_queue)
     assert list_detector_keys(key) == ["raws"]
 
-    pass_time(board, BACKLOG_AGE_MS)
+    pass_time(job_queue, BACKLOG_AGE_MS)
 
     assert list_detector_keys(key) == []
-    assert board.state(key).detectors[0].state is DetectorState.SUPERSEDED
+    assert job_queue.state(key).detectors[0].state is DetectorState.SUPERSEDED
 
 
-def test_a_detector_of_a_trimmed_batch_is_processed_again(board):
-    key = process(board)
-    post_newer_batches(board)
+def test_a_detector_of_a_trimmed_batch_is_processed_again(job_queue):
+    key = process(job_queue)
+    post_newer_batches(job_queue)
 
-    board.execute(redo, key, {1: "/new.fits"})
+    job_queue.execute(redo, key, {1: "/new.fits"})
 
-    assert run_jobs(board) == ["/new.fits"]
-    assert [(gather.version, gather.finished) for gather in run_gathers(board)] == [(2, {0, 1, 2})]
+    assert run_jobs(job_queue) == ["/new.fits"]
+    assert [(gather.version, gather.finished) for gather in run_gathers(job_queue)] == [(2, {0, 1, 2})]
 
 
-def test_a_completion_whose_reply_was_lost_is_recognised_after_the_summary_and_never_counts_twice(board):
-    board.post(make_spec(1, [0]))
-    job = board.claim(worker())
-    board.complete(job, METRICS)
-    run_gathers(board)
-    assert not board.complete_many([(job, METRICS)]).refused
+def test_a_completion_whose_reply_was_lost_is_recognised_after_the_summary_and_never_counts_twice(job_queue):
+    job_queue.post(make_spec(1, [0]))
+    job = job_queue.claim(worker())
+    job_queue.complete(job, METRICS)
+    run_gathers(job_queue)
+    assert not job_queue.complete_many([(job, METRICS)]).refused
 
-    post_newer_batches(board)
+    post_newer_batches(job_queue)
 
-    assert board.complete_many([(job, METRICS)]).refused
-    assert board.state(make_key(1)).finished == {0}
-    assert board.status().counters["finished"] == 1
+    assert job_queue.complete_many([(job, METRICS)]).refused
+    assert job_queue.state(make_key(1)).finished == {0}
+    assert job_queue.status().counters["finished"] == 1
 
 
 @pytest.mark.parametrize(
@@ -205,54 +205,54 @@ def test_a_completion_whose_reply_was_lost_is_recognised_after_the_summary_and_n
     ],
     ids=["finished", "with an excluded detector", "with a shorter retention", "with a missing raw", "build", "request"],
 )
-def test_only_a_finished_batch_of_the_night_expires_within_a_day(board, fields, n_hours):
-    key = process(board, **fields)
-    post_newer_batches(board)
+def test_only_a_finished_batch_of_the_night_expires_within_a_day(job_queue, fields, n_hours):
+    key = process(job_queue, **fields)
+    post_newer_batches(job_queue)
 
-    pass_time(board, n_hours * HOUR_MS - 60_000)
-    assert board.has_batch(key)
-    pass_time(board, 120_000)
-    assert not board.has_batch(key)
-
-
-def test_a_failed_job_can_be_retried_after_two_days(board):
-    board.post(make_spec(1, [0]))
-    board.fail(job := board.claim(worker()), FAILURE)
-    run_gathers(board)
-    post_newer_batches(board)
-    pass_time(board, 48 * HOUR_MS)
-
-    board.retry_dead_letter(job.job_id)
-
-    assert run_jobs(board) == [job.raw_uri]
+    pass_time(job_queue, n_hours * HOUR_MS - 60_000)
+    assert job_queue.has_batch(key)
+    pass_time(job_queue, 120_000)
+    assert not job_queue.has_batch(key)
 
 
-def test_a_summary_that_is_due_waits_for_two_days(board):
-    board.post(make_spec(1))
-    run_jobs(board)
-    post_newer_batches(board)
-    pass_time(board, 48 * HOUR_MS)
-    assert [gather.batch for gather in run_gathers(board)] == [make_key(1)]
+def test_a_failed_job_can_be_retried_after_two_days(job_queue):
+    job_queue.post(make_spec(1, [0]))
+    job_queue.fail(job := job_queue.claim(worker()), FAILURE)
+    run_gathers(job_queue)
+    post_newer_batches(job_queue)
+    pass_time(job_queue, 48 * HOUR_MS)
+
+    job_queue.retry_dead_letter(job.job_id)
+
+    assert run_jobs(job_queue) == [job.raw_uri]
 
 
-def test_a_mended_raw_is_not_reported_as_quarantined_once_its_batch_is_trimmed(board):
+def test_a_summary_that_is_due_waits_for_two_days(job_queue):
+    job_queue.post(make_spec(1))
+    run_jobs(job_queue)
+    post_newer_batches(job_queue)
+    pass_time(job_queue, 48 * HOUR_MS)
+    assert [gather.batch for gather in run_gathers(job_queue)] == [make_key(1)]
+
+
+def test_a_mended_raw_is_not_reported_as_quarantined_once_its_batch_is_trimmed(job_queue):
     for uri in ("/raws/1/0.fits", "/raws/broken.fits"):
-        board.publish(EventKind.RAW_QUARANTINED, data={"uri": uri, "reason": "it is empty"})
-    process(board)
-    post_newer_batches(board)
-    assert [event.data["uri"] for event in board.execute(list_newly_quarantined, board.status())] == [
+        job_queue.publish(EventKind.RAW_QUARANTINED, data={"uri": uri, "reason": "it is empty"})
+    process(job_queue)
+    post_newer_batches(job_queue)
+    assert [event.data["uri"] for event in job_queue.execute(list_newly_quarantined, job_queue.status())] == [
         "/raws/broken.fits"
     ]
 
 
-def test_large_results_that_are_completed_together_do_not_share_an_entry_of_the_stream(board, valkey):
-    board.post(make_spec(1, range(40)))
-    jobs = board.claim_many(worker(), 20)
+def test_large_results_that_are_completed_together_do_not_share_an_entry_of_the_stream(job_queue, valkey):
+    job_queue.post(make_spec(1, range(40)))
+    jobs = job_queue.claim_many(worker(), 20)
     metrics = {job.detector: {"note": str(job.detector) * 700} for job in jobs}
 
-    board.complete_many([(job, metrics[job.detector]) for job in jobs])
+    job_queue.complete_many([(job, metrics[job.detector]) for job in jobs])
 
-    events = board.events("0", timeout_s=0)
+    events = job_queue.events("0", timeout_s=0)
     assert {event.detector: event.data for event in events if event.kind is EventKind.JOB_FINISHED} == metrics
     with redis.Redis.from_url(valkey.url) as client:
-        assert max(len(fields[b"data"]) for _, fields in client.xrange(f"{board.prefix}events")) < 5000
+        assert max(len(fields[b"data"]) for _, fields in client.xrange(f"{job_queue.prefix}events")) < 5000

@@ -20,7 +20,7 @@ from rapid.publish.butler_expiry import ButlerExpiry
 from rapid.stores.results.store import open_results
 from rapid.system.retention import make_cleanup, survey_butler_outputs
 from rapid.system.settings import make_settings
-from tests.integration.rapid.publish.aos_repository import CHAIN, AosRepository
+from tests.support.publish.aos_repository import CHAIN, AosRepository
 from tests.support.records import make_summary
 
 CAMERA = load_camera("LSSTCam")

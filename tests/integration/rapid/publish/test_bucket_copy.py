@@ -17,7 +17,7 @@ from rapid.publish.rubintv.publisher import BucketDestination
 from rapid.stores.products.store import open_products
 from rapid.system.publish import publish_nights, run_publish
 from rapid.system.settings import make_settings
-from tests.integration.rapid.publish.test_role import DAY, store_summary
+from tests.support.publish.role import DAY, store_summary
 from tests.support.waiting import TIMEOUT_S, wait_until
 
 

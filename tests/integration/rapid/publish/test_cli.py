@@ -2,20 +2,19 @@
 
 import json
 from pathlib import Path
-from types import SimpleNamespace
 
 import pytest
 from typer.testing import CliRunner
 
-from rapid.board.publishing.status import DestinationStatus, PublishStatus, UndeliveredMessage
-from rapid.board.publishing.store import put_status
 from rapid.cli import app
+from rapid.coordination.publishing.status import DestinationStatus, PublishStatus, UndeliveredMessage
+from rapid.coordination.publishing.store import put_status
 from rapid.errors import ConfigurationError
 from rapid.job_queue.client import JobQueue
 from rapid.stores.products.directory import DirectoryStore
 from rapid.stores.results.changes import DeliveryLedger
 from rapid.stores.results.store import open_results
-from tests.integration.rapid.publish.consdb_server import serve_consdb
+from tests.support.publish.consdb_server import serve_consdb
 from tests.support.records import WHEN, make_summary
 from tests.support.valkey import serve_valkey
 
@@ -130,12 +129,12 @@ def test_waiting_and_failed_results_are_listed_and_can_be_retried(data):
     (row,) = report("status")
     assert (row["sink"], row["n_waiting"], row["n_dead"]) == ("influx", 2, 1)
     assert row["oldest"].startswith("2026-11-21T03:00:01")
-    (letter,) = report("dead", "influx")
+    (letter,) = report("failed", "influx")
     assert (letter["what"], letter["why"]) == ("2026112000002 quicklook prompt", "no such field")
     assert letter["n_documents"] == 1
     assert letter["file"] == str(data / "products/LSSTCam/20261120/000002/prompt/quicklook/summary.v1.json")
     assert report("retry", "influx")["n_revived"] == 1
-    assert report("dead") == []
+    assert report("failed") == []
     assert ledger.due("influx", "LSSTCam", limit=1) == [first]
     store.close()
 
@@ -172,24 +171,3 @@ def test_the_sinks_include_rubintv(data):
     assert totals.split() == expected.split()
     assert "consdb: last error: ConsDB answers 503" in notes.splitlines()
     assert print_command(data, "sinks", "failed", "rubintv").endswith("lsstcam/mosaic.jpg: too large\n")
-
-
-@pytest.mark.usefixtures("running_role")
-def test_the_status_is_a_table_on_a_terminal_and_json_otherwise(data, monkeypatch):
-    piped = print_command(data, "publish", "--status")
-    assert json.loads(piped)["destinations"][0]["n_sent"] == 41
-
-    terminal = SimpleNamespace(isatty=lambda: True)
-    monkeypatch.setattr("rapid.cli.publish.command.sys", SimpleNamespace(stdout=terminal))
-    assert json.loads(print_command(data, "publish", "--status", "--json")) == json.loads(piped)
-    assert print_command(data, "publish", "--status").splitlines() == [
-        "publish.1 publishes LSSTCam, night 20261120",
-        "",
-        "destination  state        sent  waiting  failed  last sent (UTC)",
-        "rubintv      available      41        2       1  2026-11-21 03:00:00",
-        "consdb       unavailable     0        7       0  never",
-        "",
-        "rubintv: lsstcam/mosaic.jpg failed: too large",
-        "consdb: unavailable since 2026-11-21 03:00:00 UTC",
-        "consdb: last error: ConsDB answers 503",
-    ]

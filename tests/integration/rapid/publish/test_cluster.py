@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from rapid.board.publishing.status import DestinationStatus
+from rapid.coordination.publishing.status import DestinationStatus
 from rapid.definitions.camera.store import load_camera
 from rapid.job_queue.models import (
     BatchKey,
@@ -15,7 +15,7 @@ from rapid.job_queue.models import (
     WorkerMode,
     WorkerState,
 )
-from rapid.publish.rubintv.cluster_status import MAX_STREAM_LENGTH, ClusterView, decide_streams, put_streams
+from rapid.publish.rubintv.cluster_status import MAX_STREAM_LENGTH, ClusterSnapshot, decide_streams, put_streams
 from rapid.stores.results.models import DetectorState, DetectorStatus
 
 LSSTCAM = load_camera("LSSTCam")
@@ -27,7 +27,7 @@ def worker(name: str, state: str = "parked", job: str = "", *, pools: str = "sci
     return WorkerState(worker_id=name, state=state, jobs=jobs, seen_ms=0, pools=pools, pinned=pinned)
 
 
-def make_cluster_view(*workers: WorkerState, queued: tuple[int, ...] = (), **status) -> ClusterView:
+def make_cluster_view(*workers: WorkerState, queued: tuple[int, ...] = (), **status) -> ClusterSnapshot:
     batch = BatchState(
         key=BatchKey(exposure_id=NEW, pipeline="quicklook"),
         camera="LSSTCam",
@@ -43,8 +43,8 @@ def make_cluster_view(*workers: WorkerState, queued: tuple[int, ...] = (), **sta
         posted_ms=0,
     )
     fields = {"running": 0, "delayed": 0, "gathers_due": 0, "gathers_running": 0, "dead_letters": 0}
-    board = JobQueueStatus(now_ms=0, mode=WorkerMode.CONSUMING, workers=workers, **fields | status)
-    return ClusterView(board, (batch,))
+    job_queue = JobQueueStatus(now_ms=0, mode=WorkerMode.CONSUMING, workers=workers, **fields | status)
+    return ClusterSnapshot(job_queue, (batch,))
 
 
 def read_statuses(streams: dict, name: str) -> dict[str, str]:
@@ -99,7 +99,7 @@ def test_queues_and_destinations_are_texts():
         queues=(QueueDepth(pool="science", current=3, backlog=40, parked=0),), dead_letters=2, gathers_due=1
     )  # fmt: skip
     down = DestinationStatus(name="rubintv", is_up=False, n_waiting=12, n_dead=1)
-    streams = decide_streams(LSSTCAM, ClusterView(snapshot.status, snapshot.batches, (down,)))
+    streams = decide_streams(LSSTCAM, ClusterSnapshot(snapshot.status, snapshot.batches, (down,)))
 
     texts = {name: entry["status"] for name, entry in streams["OTHER_QUEUES"].items()}
     assert texts["science: backlog"] == "40"

@@ -16,9 +16,9 @@ from rapid.publish.consdb_conventions import EFFECTIVE_TIME
 from rapid.publish.delivery import Delivery
 from rapid.stores.results.models import DetectorState, DetectorStatus
 from rapid.stores.results.store import ResultsStore
-from tests.integration.rapid.publish.consdb_server import ConsDBServer, serve_consdb
-from tests.integration.rapid.publish.test_active_optics import make_report
 from tests.support.deliver import delivering, until_delivered
+from tests.support.publish.active_optics import make_report
+from tests.support.publish.consdb_server import ConsDBServer, serve_consdb
 from tests.support.records import make_result, make_summary
 from tests.support.traced_donuts import nominal_telescope, wavefront_um, with_mirror_figure
 from tests.support.waiting import TIMEOUT_S

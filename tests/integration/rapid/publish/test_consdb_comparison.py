@@ -16,7 +16,7 @@ from rapid.cli import app
 from rapid.cli.sinks.compare import watch
 from rapid.errors import StoreError
 from rapid.publish.consdb_comparison import ConsDBReader, compare_night
-from tests.integration.rapid.publish.alerts.services import serve_web
+from tests.support.alerts.services import serve_web
 from tests.support.records import make_result, make_summary
 
 NIGHT = 20261120

@@ -8,7 +8,7 @@ import pytest
 
 from rapid.publish.consdb import ConsDBClient
 from rapid.publish.messages import OutboxMessage
-from tests.integration.rapid.publish.consdb_server import TABLES, serve_consdb
+from tests.support.publish.consdb_server import TABLES, serve_consdb
 from tests.support.records import make_result, make_summary
 
 CCDS, VISITS = "ccdvisit1_quicklook", "visit1_quicklook"

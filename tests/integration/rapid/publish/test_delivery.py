@@ -5,7 +5,7 @@ import signal
 import subprocess
 import sys
 
-from rapid.publish.delivery import Delivery, DeliveryCheckpoint, ResultsDestination
+from rapid.publish.delivery import Delivery, ResultsDestination
 from rapid.stores.results.changes import DeliveryLedger
 from rapid.stores.results.store import open_results
 from tests.support.deliver import deliver
@@ -66,17 +66,7 @@ def test_a_kill_loses_nothing_and_repeats_only_unrecorded_results(tmp_path):
     results.close()
 
 
-async def test_a_new_destination_gets_what_it_lacks_and_one_for_all_runs_gets_everything(tmp_path):
-    class Former:
-        async def delivered_to(self, _destination):
-            return DeliveryCheckpoint(first_night=20261120)
-
-        def unsent(self, _destination):
-            return [(2026112000002, "quicklook", "prompt")]
-
-        def forget(self, destination) -> None:
-            assert destination == "place"
-
+async def test_a_new_destination_gets_the_recent_nights_and_one_for_all_runs_gets_everything(tmp_path):
     results = open_results(str(tmp_path / "results.sqlite"))
     results.put_summary(make_summary(1, day_obs=20261119))
     results.put_summary(make_summary(2))
@@ -85,7 +75,7 @@ async def test_a_new_destination_gets_what_it_lacks_and_one_for_all_runs_gets_ev
         got: list[int] = []
         place = RecordingDestination(got.append)
         place.run, place.name = run, f"place{'' if run else ' of all'}"
-        await deliver(Delivery(place, results, camera="LSSTCam", former=Former()), results)
+        await deliver(Delivery(place, results, camera="LSSTCam", n_nights=1), results)
         assert sorted(got, reverse=True) == expected
     results.close()
 
@@ -114,14 +104,14 @@ def test_a_search_that_outlives_its_role_may_record_the_same_result(tmp_path, mo
     ledger.begin("place", "LSSTCam")
     (due,) = ledger.due("place", "LSSTCam", limit=1)
     delivery._unrecorded_outcomes[due.name] = (due, None)
-    note = delivery._ledger.note
+    note = delivery._ledger.record_outcomes
 
     def note_beside(*fields) -> None:
-        monkeypatch.setattr(delivery._ledger, "note", note)
+        monkeypatch.setattr(delivery._ledger, "record_outcomes", note)
         delivery._record_outcomes()  # the other thread does all of it in the meantime
         note(*fields)
 
-    monkeypatch.setattr(delivery._ledger, "note", note_beside)
+    monkeypatch.setattr(delivery._ledger, "record_outcomes", note_beside)
     delivery._record_outcomes()
     assert ledger.waiting("place", "LSSTCam") == (0, None)
     results.close()

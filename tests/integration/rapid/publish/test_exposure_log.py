@@ -10,11 +10,11 @@ from rapid.definitions.exposure.translate import translate
 from rapid.errors import StoreError
 from rapid.publish.exposure_log import ExposureLog
 from rapid.publish.rubintv.decide import make_row
-from tests.integration.rapid.publish.alerts.services import serve_web
-from tests.integration.rapid.publish.test_rows import LSSTCAM, MAIN
+from tests.support.alerts.services import serve_web
+from tests.support.definitions.raw_headers import lsstcam_header
+from tests.support.publish.rows import LSSTCAM, MAIN
 from tests.support.records import make_summary
 from tests.support.waiting import TIMEOUT_S
-from tests.unit.rapid.definitions.exposure.raw_headers import lsstcam_header
 
 MESSAGE = {
     "instrument": "LSSTCam",

@@ -8,30 +8,22 @@ from contextlib import AsyncExitStack
 
 import pytest
 
-from rapid.board.publishing.store import get_sent
+from rapid.coordination.publishing.store import get_sent
 from rapid.job_queue.client import AsyncJobQueue
 from rapid.job_queue.leadership import Leadership
 from rapid.publish.messages import OutboxMessage
 from rapid.publish.outbox import Outbox
-from tests.integration.rapid.publish.test_role import (
-    DAY,
-    MOSAIC,
-    TIMEOUT_S,
-    board,
-    publish_event,
-    running,
-    store_summary,
-    valkey,
-)
+from tests.support.publish.role import DAY, MOSAIC, job_queue, publish_event, running, store_summary, valkey
+from tests.support.waiting import TIMEOUT_S
 
-__all__ = ["board", "valkey"]  # fixtures
+__all__ = ["job_queue", "valkey"]  # fixtures
 
 
 async def rows_of(stage, *numbers: int) -> None:
     await stage.place.wait_for(lambda: all(str(number) in stage.table() for number in numbers))
 
 
-def test_the_leader_sends_and_the_standby_takes_over_when_it_stops(valkey, board, results, products, tmp_path):
+def test_the_leader_sends_and_the_standby_takes_over_when_it_stops(valkey, job_queue, results, products, tmp_path):
     target = str(tmp_path / "bucket")
 
     async def scenario():
@@ -39,7 +31,7 @@ def test_the_leader_sends_and_the_standby_takes_over_when_it_stops(valkey, board
             first = await stopped_first.enter_async_context(running(valkey.url, target, results, products))
             second = await stopped_last.enter_async_context(running(valkey.url, target, results, products))
             store_summary(results, products, 1)
-            publish_event(board, 1)
+            publish_event(job_queue, 1)
             await rows_of(first, 1)
             assert second.outbox.status.n_sent == 0
             store_summary(results, products, 2)  # the next leader finds it even without an event
@@ -51,7 +43,7 @@ def test_the_leader_sends_and_the_standby_takes_over_when_it_stops(valkey, board
     asyncio.run(scenario())
 
 
-def test_a_role_that_was_killed_is_replaced_once_its_lease_has_passed(valkey, board, results, products, tmp_path):
+def test_a_role_that_was_killed_is_replaced_once_its_lease_has_passed(valkey, job_queue, results, products, tmp_path):
     store_summary(results, products, 1)
 
     async def scenario():
@@ -66,10 +58,10 @@ def test_a_role_that_was_killed_is_replaced_once_its_lease_has_passed(valkey, bo
 
 
 @pytest.mark.parametrize("role", ["head", "publish"])
-def test_two_publishers_with_the_same_name_are_distinct(valkey, board, role):
+def test_two_publishers_with_the_same_name_are_distinct(valkey, job_queue, role):
     async def scenario():
-        async with AsyncJobQueue(valkey.url, "LSSTCam", outage_s=TIMEOUT_S) as board_:
-            one, other = (Leadership(board_, "same", role=role, ttl_s=10 * TIMEOUT_S) for _ in range(2))
+        async with AsyncJobQueue(valkey.url, "LSSTCam", outage_s=TIMEOUT_S) as job_queue_:
+            one, other = (Leadership(job_queue_, "same", role=role, ttl_s=10 * TIMEOUT_S) for _ in range(2))
             assert await one.take()
             assert not await other.take()
             assert (one.is_held(), other.is_held()) == (True, False)
@@ -106,7 +98,7 @@ def test_nothing_is_sent_while_another_publisher_is_the_leader():
 
         place, stop = RecordingDestination(), asyncio.Event()
         outbox = Outbox(place, may_send=may_send)
-        outbox.offer(OutboxMessage("a", lambda: b"a"))
+        outbox.enqueue(OutboxMessage("a", lambda: b"a"))
         task = asyncio.create_task(outbox.run(stop))
         await asyncio.wait_for(asked.wait(), TIMEOUT_S)
         assert not await outbox.drain(0.05)
@@ -137,7 +129,7 @@ async def main():
     global loop, begun
     loop, begun, stop = asyncio.get_running_loop(), asyncio.Event(), asyncio.Event()
     outbox = Outbox(Place(), stop_s=0.05)
-    outbox.offer(OutboxMessage("a", lambda: b"a"))
+    outbox.enqueue(OutboxMessage("a", lambda: b"a"))
     task = asyncio.create_task(outbox.run(stop))
     await begun.wait()
     stop.set()
@@ -156,12 +148,12 @@ def test_a_bucket_that_hangs_holds_up_neither_the_stop_nor_the_end_of_the_proces
 
 
 def test_a_late_write_of_the_former_leader_is_corrected_by_a_second_comparison(
-    valkey, board, results, products, tmp_path
+    valkey, job_queue, results, products, tmp_path
 ):
     async def scenario():
         async with running(valkey.url, str(tmp_path / "bucket"), results, products) as stage:
             store_summary(results, products, 1)
-            publish_event(board, 1)
+            publish_event(job_queue, 1)
             key = MOSAIC.format(1)
             await stage.place.wait_for(lambda: key in stage.names())
             right = stage.bucket.get(key)
@@ -175,7 +167,7 @@ def test_a_late_write_of_the_former_leader_is_corrected_by_a_second_comparison(
 
 
 def test_the_second_comparison_runs_once_the_former_leaders_last_put_must_have_ended(
-    valkey, board, results, products, tmp_path, monkeypatch
+    valkey, job_queue, results, products, tmp_path, monkeypatch
 ):
     from rapid.publish.rubintv.publisher import RubinTVPublisher
 
@@ -197,7 +189,7 @@ def test_the_second_comparison_runs_once_the_former_leaders_last_put_must_have_e
     asyncio.run(scenario())
 
 
-def test_redis_records_when_a_row_was_sent(valkey, board, results, products, tmp_path):
+def test_redis_records_when_a_row_was_sent(valkey, job_queue, results, products, tmp_path):
     from datetime import UTC, datetime
 
     async def scenario():
@@ -208,7 +200,7 @@ def test_redis_records_when_a_row_was_sent(valkey, board, results, products, tmp
             sent = asyncio.Event()
             stage.rubintv.on_row = lambda row: (stage.publisher.record_row(row), sent.set())
             store_summary(results, products, 1, gathered_at=datetime.now(UTC))
-            publish_event(board, 1)
+            publish_event(job_queue, 1)
             await asyncio.wait_for(sent.wait(), TIMEOUT_S)
             rows = []
             async with asyncio.timeout(TIMEOUT_S):

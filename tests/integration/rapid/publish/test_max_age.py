@@ -5,15 +5,15 @@ import asyncio
 from rapid.stores.results.changes import DeliveryLedger
 from rapid.system.publish import run_publish
 from rapid.system.settings import make_settings
-from tests.integration.rapid.publish.consdb_server import serve_consdb
-from tests.integration.rapid.publish.test_role import board, valkey
+from tests.support.publish.consdb_server import serve_consdb
+from tests.support.publish.role import job_queue, valkey
 from tests.support.records import make_result, make_summary
 from tests.support.waiting import wait_until
 
-__all__ = ["board", "valkey"]  # fixtures
+__all__ = ["job_queue", "valkey"]  # fixtures
 
 
-async def test_results_that_consdb_does_not_accept_in_time_fail(valkey, board, results, tmp_path):
+async def test_results_that_consdb_does_not_accept_in_time_fail(valkey, job_queue, results, tmp_path):
     results.put_result(make_result(12, 0, metrics={"psf_sigma_px": 1.7}))
     results.put_summary(make_summary(12))
     ledger, stop = DeliveryLedger(results.engine), asyncio.Event()

@@ -14,8 +14,8 @@ from rapid.definitions.camera.store import load_camera
 from rapid.errors import ConfigurationError
 from rapid.outside.butler.raws import RawDatasets
 from rapid.outside.butler.repository import RepositorySettings, open_repository
-from tests.integration.rapid.publish.test_butler_output import Night
 from tests.support.deliver import delivering, until_delivered
+from tests.support.publish.butler_output import Night
 
 CAMERA = load_camera("LSSTCam")
 EXPOSURE = 2026112000007

@@ -79,7 +79,7 @@ def test_the_most_urgent_goes_first(place):
     async def scenario():
         outbox = make_quick_outbox(place, n_parallel=1)
         for number in (3, 1, 2):
-            outbox.offer(make_message(f"k{number}", rank=number))
+            outbox.enqueue(make_message(f"k{number}", rank=number))
         await sending(outbox, lambda: outbox.drain(TIMEOUT_S))
 
     asyncio.run(scenario())
@@ -89,11 +89,11 @@ def test_the_most_urgent_goes_first(place):
 def test_an_older_version_is_dropped_and_a_newer_one_replaces(place):
     async def scenario():
         outbox = make_quick_outbox(place)
-        assert outbox.offer(make_message("k", "v1", version=1))
-        assert outbox.offer(make_message("k", "v3", version=3))
-        assert not outbox.offer(make_message("k", "v2", version=2))
+        assert outbox.enqueue(make_message("k", "v1", version=1))
+        assert outbox.enqueue(make_message("k", "v3", version=3))
+        assert not outbox.enqueue(make_message("k", "v2", version=2))
         await sending(outbox, lambda: outbox.drain(TIMEOUT_S))
-        assert not outbox.offer(make_message("k", "v2", version=2)), "also after it was sent"
+        assert not outbox.enqueue(make_message("k", "v2", version=2)), "also after it was sent"
 
     asyncio.run(scenario())
     assert place.got == [("k", b"v3")]
@@ -106,9 +106,9 @@ def test_a_message_offered_while_its_key_is_in_flight_is_sent_after_it(place):
         outbox = make_quick_outbox(place)
 
         async def work():
-            outbox.offer(make_message("k", "v1", version=1))
+            outbox.enqueue(make_message("k", "v1", version=1))
             assert await asyncio.to_thread(place.started.wait, TIMEOUT_S)
-            outbox.offer(make_message("k", "v2", version=2))
+            outbox.enqueue(make_message("k", "v2", version=2))
             place.hold.set()
             assert await outbox.drain(TIMEOUT_S)
 
@@ -123,11 +123,11 @@ def test_the_same_contents_are_not_sent_twice(place):
         outbox = make_quick_outbox(place)
 
         async def work():
-            outbox.offer(make_message("k", "same", version=1))
+            outbox.enqueue(make_message("k", "same", version=1))
             await outbox.drain(TIMEOUT_S)
-            outbox.offer(make_message("k", "same", version=2))
+            outbox.enqueue(make_message("k", "same", version=2))
             outbox.record_checksums({"other": "2510c39011c5be704182423e3a695e91"})  # of b"h"
-            outbox.offer(make_message("other", "h"))
+            outbox.enqueue(make_message("other", "h"))
             await outbox.drain(TIMEOUT_S)
 
         await sending(outbox, work)
@@ -146,14 +146,14 @@ def test_an_outage_loses_nothing_and_makes_no_failed_messages(place):
 
         async def work():
             for number in range(30):
-                outbox.offer(make_message(f"k{number:02d}", rank=number))
+                outbox.enqueue(make_message(f"k{number:02d}", rank=number))
             await asyncio.wait_for(changed.wait(), TIMEOUT_S)
             status = outbox.status
             assert not status.is_up
             assert status.error == "no answer"
             assert status.n_waiting == 30
             # Offering more messages does not block.
-            outbox.offer(make_message("k99", rank=99))
+            outbox.enqueue(make_message("k99", rank=99))
             tries = sum(place.attempts.values())
             while sum(place.attempts.values()) < tries + 5:
                 await asyncio.wait_for(asyncio.to_thread(threading.Event().wait, 0.01), TIMEOUT_S)
@@ -176,11 +176,11 @@ def test_one_bad_message_fails_visibly_and_blocks_no_other(place):
 
         async def work():
             for number in range(10):
-                outbox.offer(make_message(f"k{number:02d}", rank=number))
+                outbox.enqueue(make_message(f"k{number:02d}", rank=number))
             offered = 10
             while outbox.status.n_dead == 0:
                 # Its failures count only while others get through.
-                outbox.offer(make_message(f"m{offered}", rank=offered))
+                outbox.enqueue(make_message(f"m{offered}", rank=offered))
                 offered += 1
                 await asyncio.wait_for(asyncio.to_thread(threading.Event().wait, 0.005), TIMEOUT_S)
             assert await outbox.drain(TIMEOUT_S)
@@ -191,7 +191,7 @@ def test_one_bad_message_fails_visibly_and_blocks_no_other(place):
         assert outbox.status.dead[0].failures == 3
         # Offered again, it gets another chance; and is no longer listed.
         place.bad = {}
-        assert outbox.offer(make_message("k05"))
+        assert outbox.enqueue(make_message("k05"))
         await sending(outbox, lambda: outbox.drain(TIMEOUT_S))
         assert outbox.status.dead == []
 
@@ -216,10 +216,10 @@ def test_refused_messages_at_the_front_do_not_block_the_backlog(place, n_refused
 
         async def work():
             for key in place.bad:
-                outbox.offer(make_message(key, rank=0))
+                outbox.enqueue(make_message(key, rank=0))
             await wait_until(outbox, lambda: not outbox.status.is_up)
             for number in range(1, 21):
-                outbox.offer(make_message(f"good{number}", rank=number))
+                outbox.enqueue(make_message(f"good{number}", rank=number))
             await wait_until(outbox, lambda: len(place.got) == 20)
 
         await sending(outbox, work)
@@ -237,7 +237,7 @@ def test_messages_that_failed_in_an_outage_pass_one_that_is_still_refused(place)
 
         async def work():
             for number in range(5):
-                outbox.offer(make_message(f"k{number}", rank=number))
+                outbox.enqueue(make_message(f"k{number}", rank=number))
             await wait_until(outbox, lambda: all(place.attempts.get(f"k{number}", 0) >= 2 for number in range(5)))
             place.is_down = False
             await wait_until(outbox, lambda: len(place.got) == 4)
@@ -254,9 +254,9 @@ def test_a_long_run_of_refused_messages_is_not_probed_one_by_one(place):
     async def scenario():
         outbox = make_quick_outbox(place, n_parallel=1, pause_s=0.001, pause_max_s=0.001)
         for key in place.bad:
-            outbox.offer(make_message(key, rank=0))
+            outbox.enqueue(make_message(key, rank=0))
         tried_before = []
-        outbox.offer(make_message("good", rank=1, on_sent=lambda: tried_before.append(len(place.attempts) - 1)))
+        outbox.enqueue(make_message("good", rank=1, on_sent=lambda: tried_before.append(len(place.attempts) - 1)))
         await sending(outbox, lambda: wait_until(outbox, lambda: tried_before))
         assert tried_before == [2]
 
@@ -272,8 +272,8 @@ def test_a_message_that_cannot_be_built_fails_at_once(place, error):
 
     async def scenario():
         outbox = make_quick_outbox(place)
-        outbox.offer(OutboxMessage("bad", broken, rank=(0,)))
-        outbox.offer(make_message("good", rank=1))
+        outbox.enqueue(OutboxMessage("bad", broken, rank=(0,)))
+        outbox.enqueue(make_message("good", rank=1))
         await sending(outbox, lambda: outbox.drain(TIMEOUT_S))
         assert [letter.key for letter in outbox.status.dead] == ["bad"]
 
@@ -285,11 +285,11 @@ def test_a_full_outbox_drops_the_least_urgent_messages(place):
     async def scenario():
         outbox = make_quick_outbox(place, max_waiting=5)
         for number in range(9):
-            outbox.offer(make_message(f"k{number}", rank=number))
+            outbox.enqueue(make_message(f"k{number}", rank=number))
         assert outbox.status.n_waiting == 5
         assert outbox.is_incomplete
         await sending(outbox, lambda: outbox.drain(TIMEOUT_S))
-        assert outbox.offer(make_message("k8", rank=8)), "what was left out can come again"
+        assert outbox.enqueue(make_message("k8", rank=8)), "what was left out can come again"
 
     asyncio.run(scenario())
     assert sorted(key for key, _ in place.got) == [f"k{number}" for number in range(5)]
@@ -299,7 +299,7 @@ def test_obsolete_keys_are_removed_once_the_new_one_is_sent(place):
     async def scenario():
         outbox = make_quick_outbox(place)
         seen = []
-        outbox.offer(make_message("movie2", obsolete=("movie1",), on_sent=lambda: seen.append(list(place.removed))))
+        outbox.enqueue(make_message("movie2", obsolete=("movie1",), on_sent=lambda: seen.append(list(place.removed))))
         await sending(outbox, lambda: outbox.drain(TIMEOUT_S))
         assert seen == [["movie1"]]
 
@@ -314,7 +314,7 @@ def test_stopping_finishes_the_messages_in_flight(place):
         outbox = make_quick_outbox(place)
         stop = asyncio.Event()
         task = asyncio.create_task(outbox.run(stop))
-        outbox.offer(make_message("k"))
+        outbox.enqueue(make_message("k"))
         assert await asyncio.to_thread(place.started.wait, TIMEOUT_S)
         stop.set()
         place.hold.set()
@@ -333,10 +333,10 @@ def test_in_an_outage_only_one_probe_runs_at_a_time(place):
         outbox.on_change = changed.set
 
         async def work():
-            outbox.offer(make_message("first"))
+            outbox.enqueue(make_message("first"))
             await asyncio.wait_for(changed.wait(), TIMEOUT_S)
             for number in range(8):
-                outbox.offer(make_message(f"k{number}"))
+                outbox.enqueue(make_message(f"k{number}"))
             for _ in range(30):
                 assert len(place.under_way) <= 1
                 await asyncio.wait_for(asyncio.to_thread(threading.Event().wait, 0.003), TIMEOUT_S)

@@ -17,7 +17,7 @@ from rapid.publish.pointing_offsets import PointingOffsetFiles
 from rapid.publish.rubintv.channels import load_catalogue
 from rapid.publish.rubintv.decide import make_row
 from rapid.stores.results.models import DetectorState, DetectorStatus
-from tests.integration.rapid.head.requests.real_ocps import load
+from tests.support.head.real_ocps import load
 from tests.support.records import make_summary
 
 TARGET = SkyCoord(0.002, -60.0, unit="deg")

@@ -14,8 +14,8 @@ from rapid.publish.consdb import ConsDBClient
 from rapid.publish.consdb_conventions import RENAMED_COLUMNS, TASK_STATISTICS_COLUMNS
 from rapid.publish.messages import DeferredError, OutboxMessage
 from rapid.stores.results.models import DetectorState, DetectorStatus
-from tests.integration.rapid.publish.real_consdb import RealConsDB, find_skip_reason, serve_real_consdb
-from tests.integration.rapid.publish.test_active_optics import make_report
+from tests.support.publish.active_optics import make_report
+from tests.support.publish.real_consdb import RealConsDB, find_skip_reason, serve_real_consdb
 from tests.support.records import make_result, make_summary
 
 pytestmark = pytest.mark.skipif(find_skip_reason() is not None, reason=str(find_skip_reason()))

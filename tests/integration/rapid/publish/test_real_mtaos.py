@@ -4,13 +4,8 @@ It needs checkouts of lsst-ts/ts_mtaos (a41ea6f) in ``MTAOS_CHECKOUT`` and of ls
 The modules that MTAOS imports for SAL and from the Science Pipelines are replaced; the code that runs here uses none of them.
 """
 
-import importlib
-import logging
-import os
-import sys
 import types
-from contextlib import closing, contextmanager, nullcontext
-from pathlib import Path
+from contextlib import closing, nullcontext
 from unittest.mock import MagicMock, patch
 
 import batoid
@@ -27,57 +22,24 @@ from payloads.focus.wavefront_payload import Wavefront, WavefrontConfig
 from rapid.definitions.camera.store import load_camera
 from rapid.job_queue.client import AsyncJobQueue
 from rapid.publish.active_optics_requests import RequestDeadlines
-from tests.integration.rapid.publish.aos_repository import CHAIN, AosRepository, corner_states
-from tests.integration.rapid.publish.test_active_optics import CORNERS, SUMMIT_TERMS, make_report
 from tests.support.corner_frames import corner_frames
+from tests.support.publish.active_optics import CORNERS, SUMMIT_TERMS, make_report
+from tests.support.publish.aos_repository import AosRepository, corner_states
+from tests.support.publish.real_mtaos import CHECKOUTS, import_observatory, make_model, misaligned, place_terms
 from tests.support.traced_donuts import nominal_telescope, wavefront_um
 from tests.support.valkey import serve_valkey
 
-CHECKOUTS = [Path(os.environ.get(name, "/nowhere")) for name in ("MTAOS_CHECKOUT", "OFC_CHECKOUT")]
 pytestmark = [
     pytest.mark.skipif(not all(path.exists() for path in CHECKOUTS), reason="needs MTAOS_CHECKOUT and OFC_CHECKOUT"),
     pytest.mark.filterwarnings("ignore"),  # of the observatory's code
 ]
-MOCKED_MODULES = (
-    "lsst.afw.cameraGeom", "lsst.obs.lsst", "lsst.ts.salobj", "lsst.ts.utils", "lsst.ts.wep.task.donutStamps",
-    "lsst.ts.wep.utils", "lsst.ts.mtaos.utility", "lsst.ts.mtaos.config_schema", "ruamel", "ruamel.yaml",
-)  # fmt: skip
 CAMERA = load_camera("LSSTCam")
-HEXAPOD_AXES = np.array([-1.0, -1.0, -1.0])
-"""The controller's x, y and z in batoid's frame. The test confirms them with ray traces."""
-
-
-@contextmanager
-def import_observatory():
-    """Yield MTAOS's module ``model`` and the package ``ts_ofc``."""
-    before, lsst = set(sys.modules), sys.modules["lsst"]
-    for name, folder in (
-        ("lsst.ts", CHECKOUTS[1] / "python/lsst/ts"),
-        ("lsst.ts.mtaos", CHECKOUTS[0] / "python/lsst/ts/mtaos"),
-    ):
-        sys.modules[name] = types.ModuleType(name)
-        sys.modules[name].__path__ = [str(folder)]
-    sys.modules.update({name: MagicMock() for name in MOCKED_MODULES})
-    utility = sys.modules["lsst.ts.mtaos.utility"]
-    utility.timeit = lambda function: function
-    for name in ("NotEnoughRAOutputsError", "NotEnoughWaveFrontDataError"):
-        setattr(utility, name, type(name, (Exception,), {}))
-    with patch.object(lsst, "__path__", [*lsst.__path__, *(str(path / "python/lsst") for path in CHECKOUTS)]):
-        yield importlib.import_module("lsst.ts.mtaos.model"), importlib.import_module("lsst.ts.ofc")
-    for name in sys.modules.keys() - before:
-        if name in MOCKED_MODULES or name.startswith("lsst.ts"):
-            del sys.modules[name]
 
 
 @pytest.fixture
 def observatory():
     with import_observatory() as modules:
         yield modules
-
-
-def misaligned(offset_um: np.ndarray, rotator_deg: float = 0.0) -> batoid.Optic:
-    telescope = nominal_telescope().withGloballyShiftedOptic("LSSTCamera", 1e-6 * offset_um * HEXAPOD_AXES)
-    return telescope.withLocallyRotatedOptic("LSSTCamera", batoid.RotZ(np.deg2rad(rotator_deg)))
 
 
 def measure(telescope: batoid.Optic, rotator_deg: float, rng: np.random.Generator) -> JointReport:
@@ -88,24 +50,6 @@ def measure(telescope: batoid.Optic, rotator_deg: float, rng: np.random.Generato
         raft = frame.detector.raft
         files[raft] = (*files.get(raft, ()), from_fits(frame.files[STAMPS_PRODUCT].data))
     return fit_sites(files)[0]
-
-
-def make_model(mtaos, repository: AosRepository):
-    """Return MTAOS's model with the summit's settings (lsst-ts/ts_config_mttcs, a0ca6d9)."""
-    model = mtaos.Model.__new__(mtaos.Model)
-    vars(model).update(
-        log=logging.getLogger("mtaos"), data_path=repository.root, run_name=CHAIN, extra_id=None,
-        zernike_table_name="zernikes", zernike_column_pattern="deviation_columns", num_expected_tables=4,
-        num_expected_tables_min=4,
-    )  # fmt: skip
-    return model
-
-
-def place_terms(terms, wavefronts_um) -> np.ndarray:
-    """Return rows from Z4 to Z28 with zeros for the missing terms, as MTAOS gives them to its controller."""
-    rows_um = np.zeros((len(wavefronts_um), 25))
-    rows_um[:, np.asarray(terms) - 4] = wavefronts_um
-    return rows_um
 
 
 async def test_mtaos_corrects_at_once_if_one_corner_has_no_donuts(observatory, tmp_path):

@@ -12,9 +12,9 @@ import galsim
 import pytest
 
 from rapid.publish.consdb_rows import load_columns, make_tables
+from tests.support.quality.quality_images import make_field, make_sky
+from tests.support.quality.truth import compute_effective_area, run_quality
 from tests.support.records import make_result, make_summary
-from tests.unit.payloads.quality.quality_images import make_field, make_sky
-from tests.unit.payloads.quality.test_truth import compute_effective_area, run_quality
 
 pytestmark = pytest.mark.skipif("RUBIN_NIGHTS_PYTHON" not in os.environ, reason="RUBIN_NIGHTS_PYTHON is not set")
 

@@ -23,7 +23,8 @@ from rapid.stores.products.store import open_products
 from rapid.stores.results.store import open_results
 from rapid.system.publish import publish_nights
 from rapid.system.settings import make_settings
-from tests.integration.rapid.publish.real_rubintv import (
+from tests.support.paths import ROOT
+from tests.support.publish.real_rubintv import (
     BUCKET,
     checkout_folder,
     find_skip_reason,
@@ -31,7 +32,7 @@ from tests.integration.rapid.publish.real_rubintv import (
     run_rubintv,
     serving,
 )
-from tests.support.paths import ROOT
+from tests.support.publish.summit_pages import SUMMIT_PAGES
 from tests.support.records import make_summary
 from tests.support.rubintv_keys import is_readable
 from tests.support.s3 import serve_s3
@@ -42,7 +43,6 @@ pytestmark = pytest.mark.skipif(
     find_skip_reason(with_pages=False) is not None, reason=str(find_skip_reason(with_pages=False))
 )
 
-SUMMIT_PAGES = ("lsstcam", "lsstcam_aos", "lsstcam_guider", "ra_performance", "tma", "auxtel", "allsky")
 
 PARSE_PROGRAM = """
 import json, sys
@@ -158,7 +158,7 @@ def test_the_server_has_the_row_and_the_picture_of_each_camera(summit, camera, c
 @pytest.mark.skipif(find_skip_reason() is not None, reason=str(find_skip_reason()))
 @pytest.mark.usefixtures("with_plots")
 def test_rubintv_shows_our_night_on_every_page(tmp_path: Path, monkeypatch):
-    from tests.integration.rapid.publish.rubintv_pages import walk_through
+    from tests.support.publish.rubintv_pages import walk_through
 
     # The night sets this variable to the folder of its camera definition, so it must be restored afterwards.
     monkeypatch.setenv("RAPID_CAMERA_PATH", os.environ.get("RAPID_CAMERA_PATH", ""))

@@ -7,16 +7,9 @@ from unittest import mock
 
 from rapid.system.publish import publish_nights
 from rapid.system.settings import make_settings
-from tests.integration.rapid.board.control.test_neighbour_logins import (
-    CONTROL,
-    READBACK,
-    SHARED_PASSWORD,
-    STATUS,
-    admin,
-    port,
-)
-from tests.integration.rapid.publish.test_role import DAY, store_summary
+from tests.support.coordination.neighbour_logins import CONTROL, READBACK, SHARED_PASSWORD, STATUS, admin, port
 from tests.support.neighbours import needs
+from tests.support.publish.role import DAY, store_summary
 from tests.support.rubintv_3 import import_data_module
 from tests.support.waiting import TIMEOUT_S, wait_until
 

@@ -3,132 +3,38 @@
 import asyncio
 import json
 import os
-from collections.abc import AsyncIterator, Callable, Iterator
-from contextlib import asynccontextmanager
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
 
 import pytest
 import redis
 
-from rapid.board.publishing.status import DestinationStatus
-from rapid.board.publishing.store import get_status
+from rapid.coordination.publishing.status import DestinationStatus
+from rapid.coordination.publishing.store import get_status
 from rapid.definitions.camera.store import load_camera
-from rapid.errors import NotFoundError, StoreError
-from rapid.job_queue.client import AsyncJobQueue, JobQueue
+from rapid.job_queue.client import AsyncJobQueue
 from rapid.job_queue.models import BatchKey, BatchSpec, EventKind, WorkerSpec
 from rapid.job_queue.users import user_name
-from rapid.job_queue.valkey import EmbeddedValkey
 from rapid.publish.outbox import Outbox
-from rapid.publish.role import Publisher
 from rapid.publish.rubintv.channels import load_catalogue
 from rapid.publish.rubintv.night import PublishedNight
 from rapid.publish.rubintv.publisher import BucketDestination, RubinTVPublisher
 from rapid.stores.products.store import open_products
 from rapid.stores.results.models import DetectorState, DetectorStatus
-from rapid.stores.results.store import ResultsStore
-from tests.support.records import make_result, make_summary
+from tests.support.publish.role import (
+    DAY,
+    MOSAIC,
+    TABLE,
+    publish_event,
+    running,
+    store_summary,
+)
+from tests.support.publish.role import job_queue as job_queue
+from tests.support.publish.role import valkey as valkey
+from tests.support.records import make_result
 from tests.support.s3 import S3Server
 from tests.support.users import add_users, remove_users, url_for_role
 from tests.support.waiting import TIMEOUT_S, wait_until
-
-DAY = 20261120
-TABLE = "lsstcam/2026-11-20/metadata.json"
-MOSAIC = "lsstcam/2026-11-20/focal_plane_mosaic/{0:06d}/lsstcam_focal_plane_mosaic_2026-11-20_{0:06d}.jpg"
-
-
-@pytest.fixture(scope="module")
-def valkey(tmp_path_factory: pytest.TempPathFactory) -> Iterator[EmbeddedValkey]:
-    with EmbeddedValkey(tmp_path_factory.mktemp("valkey")) as server:
-        yield server
-
-
-@pytest.fixture
-def board(valkey: EmbeddedValkey) -> Iterator[JobQueue]:
-    with redis.Redis.from_url(valkey.url) as client:
-        client.flushall()
-    board = JobQueue(valkey.url, "LSSTCam")
-    board.load()
-    yield board
-    board.close()
-
-
-class WatchedBucket(BucketDestination):
-    """A bucket that notifies the test of every new object, and can simulate an outage."""
-
-    def __init__(self, bucket) -> None:
-        super().__init__(bucket)
-        self.is_down = False
-        self.came = asyncio.Condition()
-        self.loop = asyncio.get_running_loop()
-
-    def send(self, parcel, data) -> None:
-        if self.is_down:
-            raise StoreError("bucket away")
-        super().send(parcel, data)
-        asyncio.run_coroutine_threadsafe(self._tell(), self.loop).result(TIMEOUT_S)
-
-    async def _tell(self) -> None:
-        async with self.came:
-            self.came.notify_all()
-
-    async def wait_for(self, is_so: Callable[[], bool]) -> None:
-        async with asyncio.timeout(TIMEOUT_S), self.came:
-            await self.came.wait_for(is_so)
-
-
-class PublishHarness:
-    """A running publish role with its bucket and outbox."""
-
-    def __init__(
-        self, publisher: Publisher, rubintv: RubinTVPublisher, outbox: Outbox, place: WatchedBucket, bucket
-    ) -> None:
-        self.publisher, self.rubintv, self.outbox, self.place, self.bucket = publisher, rubintv, outbox, place, bucket
-
-    def table(self) -> dict:
-        try:
-            return json.loads(self.bucket.get(TABLE))
-        except NotFoundError:
-            return {}
-
-    def names(self) -> set[str]:
-        return set(self.bucket.list(""))
-
-
-@asynccontextmanager
-async def running(url: str, target: str, results: ResultsStore, products, **more) -> AsyncIterator[PublishHarness]:
-    camera = load_camera("LSSTCam")
-    bucket = open_products(target)
-    place = WatchedBucket(bucket)
-    outbox = Outbox(place, pause_s=0.02, pause_max_s=0.1)
-    rubintv = RubinTVPublisher(load_catalogue("LSSTCam"), camera, results, products, bucket, outbox)
-    async with AsyncJobQueue(url, "LSSTCam", outage_s=TIMEOUT_S) as board:
-        publisher = Publisher(
-            "publish.test", board, results, camera="LSSTCam", rubintv=rubintv, outbox=outbox,
-            **{"report_s": 0.0, "cluster_s": 0.05, "today": lambda: DAY} | more,
-        )  # fmt: skip
-        stop = asyncio.Event()
-        task = asyncio.create_task(publisher.run(stop))
-        try:
-            await asyncio.wait_for(publisher.ready.wait(), TIMEOUT_S)
-            yield PublishHarness(publisher, rubintv, outbox, place, bucket)
-        finally:
-            stop.set()
-            await asyncio.wait_for(task, TIMEOUT_S)
-
-
-def store_summary(results: ResultsStore, products, seq_num: int, version: int = 1, **changes):
-    """Put a summary with a mosaic into the stores, as a gather does."""
-    key = f"LSSTCam/{DAY}/{seq_num:06d}/prompt/quicklook/mosaic.v{version}.jpg"
-    products.put(key, f"mosaic {seq_num} version {version}".encode())
-    summary = make_summary(seq_num, version, products={"mosaic": key}, **changes)
-    results.put_summary(summary)
-    return summary
-
-
-def publish_event(board: JobQueue, seq_num: int, kind: EventKind = EventKind.SUMMARY_READY) -> None:
-    key = BatchKey(exposure_id=DAY * 100_000 + seq_num, pipeline="quicklook")
-    board.publish(kind, batch=key)
 
 
 @pytest.fixture(params=["directory", "S3"])
@@ -139,16 +45,16 @@ def target(request: pytest.FixtureRequest, tmp_path: Path) -> str:
     return s3.make_bucket(f"rubintv-{abs(hash(str(tmp_path))) % 10**9}")
 
 
-def test_a_summary_is_a_row_and_a_picture(valkey, board, results, products, target):
+def test_a_summary_is_a_row_and_a_picture(valkey, job_queue, results, products, target):
     async def scenario():
         async with running(valkey.url, target, results, products) as stage:
             store_summary(results, products, 12)
-            publish_event(board, 12)
+            publish_event(job_queue, 12)
             await stage.place.wait_for(lambda: MOSAIC.format(12) in stage.names() and "12" in stage.table())
             assert stage.bucket.get(MOSAIC.format(12)) == b"mosaic 12 version 1"
             assert stage.table()["12"]["PSF FWHM"] == 0.8
             store_summary(results, products, 12, 2, metrics={"psf_fwhm_arcsec_median": 0.6})
-            publish_event(board, 12)
+            publish_event(job_queue, 12)
             await stage.place.wait_for(
                 lambda: (
                     stage.table()["12"]["PSF FWHM"] == 0.6
@@ -160,10 +66,10 @@ def test_a_summary_is_a_row_and_a_picture(valkey, board, results, products, targ
     asyncio.run(scenario())
 
 
-def test_an_exposure_is_in_the_table_before_it_is_processed(valkey, board, results, products, tmp_path):
+def test_an_exposure_is_in_the_table_before_it_is_processed(valkey, job_queue, results, products, tmp_path):
     async def scenario():
         async with running(valkey.url, str(tmp_path / "bucket"), results, products) as stage:
-            board.post(
+            job_queue.post(
                 BatchSpec(
                     key=BatchKey(exposure_id=DAY * 100_000 + 7, pipeline="quicklook"),
                     camera="LSSTCam",
@@ -179,7 +85,7 @@ def test_an_exposure_is_in_the_table_before_it_is_processed(valkey, board, resul
     asyncio.run(scenario())
 
 
-def test_a_restart_sends_what_is_missing_and_nothing_else(valkey, board, results, products, target):
+def test_a_restart_sends_what_is_missing_and_nothing_else(valkey, job_queue, results, products, target):
     async def scenario():
         for number in (1, 2, 3):
             store_summary(results, products, number)
@@ -202,7 +108,7 @@ def test_a_restart_sends_what_is_missing_and_nothing_else(valkey, board, results
     asyncio.run(scenario())
 
 
-def test_a_restart_does_not_make_the_pictures_of_the_whole_night_again(valkey, board, results, products, tmp_path):
+def test_a_restart_does_not_make_the_pictures_of_the_whole_night_again(valkey, job_queue, results, products, tmp_path):
     """Two nights of LSSTCam would take hours, in which the pictures of new exposures wait."""
     now = datetime.now(UTC)
     bucket = open_products(str(tmp_path / "bucket"))
@@ -235,7 +141,7 @@ def test_reading_a_night_does_not_build_its_tables_for_each_summary(results, pro
     assert built == []
 
 
-def test_an_outage_of_the_bucket_blocks_nothing(valkey, board, results, products, tmp_path):
+def test_an_outage_of_the_bucket_blocks_nothing(valkey, job_queue, results, products, tmp_path):
     async def scenario():
         async with running(valkey.url, str(tmp_path / "bucket"), results, products) as stage:
             down = asyncio.Event()
@@ -243,7 +149,7 @@ def test_an_outage_of_the_bucket_blocks_nothing(valkey, board, results, products
             stage.outbox.on_change = down.set
             for number in range(1, 11):
                 store_summary(results, products, number)
-                publish_event(board, number)
+                publish_event(job_queue, number)
             async with asyncio.timeout(TIMEOUT_S):
                 await down.wait()
             assert not stage.outbox.status.is_up
@@ -256,14 +162,14 @@ def test_an_outage_of_the_bucket_blocks_nothing(valkey, board, results, products
     asyncio.run(scenario())
 
 
-def test_a_missing_product_blocks_nothing(valkey, board, results, products, tmp_path):
+def test_a_missing_product_blocks_nothing(valkey, job_queue, results, products, tmp_path):
     async def scenario():
         async with running(valkey.url, str(tmp_path / "bucket"), results, products) as stage:
             gone = store_summary(results, products, 1)
             products.delete(gone.products["mosaic"])
-            publish_event(board, 1)
+            publish_event(job_queue, 1)
             store_summary(results, products, 2)
-            publish_event(board, 2)
+            publish_event(job_queue, 2)
             await stage.place.wait_for(lambda: {"1", "2"} <= stage.table().keys() and MOSAIC.format(2) in stage.names())
             assert await stage.outbox.drain(TIMEOUT_S)
             assert [letter.key for letter in stage.outbox.status.dead] == [MOSAIC.format(1)]
@@ -271,9 +177,9 @@ def test_a_missing_product_blocks_nothing(valkey, board, results, products, tmp_
     asyncio.run(scenario())
 
 
-def test_the_cluster_status_and_the_roles_status_are_written(valkey, board, results, products, tmp_path):
+def test_the_cluster_status_and_the_roles_status_are_written(valkey, job_queue, results, products, tmp_path):
     worker = WorkerSpec(worker_id="w0")
-    board.claim(worker, timeout_s=0.01)
+    job_queue.claim(worker, timeout_s=0.01)
 
     async def scenario():
         async with (
@@ -283,12 +189,14 @@ def test_the_cluster_status_and_the_roles_status_are_written(valkey, board, resu
             store_summary(results, products, 12, n_finished=0, is_complete=False, detectors={
                 94: DetectorStatus(state=DetectorState.FAILED, reason="broken")
             })  # fmt: skip
-            publish_event(board, 12)
+            publish_event(job_queue, 12)
             await stage.place.wait_for(lambda: stage.table().get("12", {}).get("State") == "failed")
             status = None
             async with asyncio.timeout(TIMEOUT_S):
                 while status is None or status.n_exposures == 0 or not status.destinations[0].n_sent:
-                    publish_event(board, 12, EventKind.JOB_STARTED)  # an event makes the role write the status again
+                    publish_event(
+                        job_queue, 12, EventKind.JOB_STARTED
+                    )  # an event makes the role write the status again
                     status = await other.connection.run(get_status(other.prefix))
                     await other.now_ms()
             assert status.night == DAY
@@ -303,7 +211,7 @@ def test_the_cluster_status_and_the_roles_status_are_written(valkey, board, resu
         assert 0 < client.ttl("stream:CLUSTER_STATUS_OTHER_QUEUES") <= 900
 
 
-def test_a_worker_that_takes_a_job_later_is_shown_busy(valkey, board, results, products, tmp_path):
+def test_a_worker_that_takes_a_job_later_is_shown_busy(valkey, job_queue, results, products, tmp_path):
     def state_of(client, detector: int) -> str:
         ((_, entry),) = client.xrevrange("stream:CLUSTER_STATUS_SFM_SET_0", count=1)
         return json.loads(entry["data"])[str(detector)]["status"]
@@ -313,17 +221,19 @@ def test_a_worker_that_takes_a_job_later_is_shown_busy(valkey, board, results, p
         async with running(valkey.url, str(tmp_path / "bucket"), results, products) as stage:
             key = BatchKey(exposure_id=DAY * 100_000 + 1, pipeline="quicklook")
             raws = {94: "/raws/94.fits"}
-            board.post(BatchSpec(key=key, camera="LSSTCam", image_type="science", expected=frozenset(raws), raws=raws))
+            job_queue.post(
+                BatchSpec(key=key, camera="LSSTCam", image_type="science", expected=frozenset(raws), raws=raws)
+            )
             await stage.place.wait_for(lambda: "1" in stage.table())  # everything that is published for it so far
             await asyncio.to_thread(wait_until, lambda: state_of(client, 94) == "1")
-            assert board.claim(WorkerSpec(worker_id="w1")) is not None
+            assert job_queue.claim(WorkerSpec(worker_id="w1")) is not None
             await asyncio.to_thread(wait_until, lambda: state_of(client, 94) == "busy")
         client.close()
 
     asyncio.run(scenario())
 
 
-def test_the_permissions_of_its_redis_user_are_enough(valkey, board, results, products, tmp_path):
+def test_the_permissions_of_its_redis_user_are_enough(valkey, job_queue, results, products, tmp_path):
     add_users(valkey.url, "LSSTCam")
     try:
 
@@ -332,12 +242,12 @@ def test_the_permissions_of_its_redis_user_are_enough(valkey, board, results, pr
             assert user_name("publish") in url
             async with running(url, str(tmp_path / "bucket"), results, products) as stage:
                 store_summary(results, products, 12)
-                publish_event(board, 12)
+                publish_event(job_queue, 12)
                 await stage.place.wait_for(lambda: "12" in stage.table())
                 with redis.Redis.from_url(valkey.url) as client:
                     async with asyncio.timeout(TIMEOUT_S):
                         while not client.exists("stream:CLUSTER_STATUS_SFM_SET_0"):
-                            publish_event(board, 12, EventKind.JOB_STARTED)
+                            publish_event(job_queue, 12, EventKind.JOB_STARTED)
                             await asyncio.to_thread(client.ping)
 
         asyncio.run(scenario())
@@ -345,7 +255,7 @@ def test_the_permissions_of_its_redis_user_are_enough(valkey, board, results, pr
         remove_users(valkey.url)
 
 
-def test_a_night_has_a_report_and_a_movie_that_ends_as_final(valkey, board, results, products, tmp_path):
+def test_a_night_has_a_report_and_a_movie_that_ends_as_final(valkey, job_queue, results, products, tmp_path):
     movie = f"LSSTCam/{DAY}/night/prompt/movie"
     info = {"begin": "2026-11-21T03:00:00", "exposure_time_s": 30.0, "band": "r"}
 
@@ -356,8 +266,8 @@ def test_a_night_has_a_report_and_a_movie_that_ends_as_final(valkey, board, resu
                 store_summary(results, products, number, info=info | {"begin": f"2026-11-21T03:0{number}:00"})
             products.put(f"{movie}.mp4", b"a movie")
             products.put(f"{movie}.json", json.dumps({"exposures": [DAY * 100_000 + 1, DAY * 100_000 + 2]}).encode())
-            publish_event(board, 1)
-            publish_event(board, 2)
+            publish_event(job_queue, 1)
+            publish_event(job_queue, 2)
             folder = "lsstcam/2026-11-20/day_movie"
             shown = f"{folder}/000002/lsstcam_day_movie_2026-11-20_000002.mp4"
             await stage.place.wait_for(lambda: shown in stage.names())
@@ -369,7 +279,7 @@ def test_a_night_has_a_report_and_a_movie_that_ends_as_final(valkey, board, resu
             assert "2 exposures" in texts["text_010_night"]
             assert all(isinstance(text, str) for text in texts.values())
             today = 20261121
-            board.publish(EventKind.PRODUCTS_ADDED, data={"day_obs": DAY})
+            job_queue.publish(EventKind.PRODUCTS_ADDED, data={"day_obs": DAY})
             final = f"{folder}/final/lsstcam_day_movie_2026-11-20_final.mp4"
             await stage.place.wait_for(lambda: final in stage.names())
             assert await stage.outbox.drain(TIMEOUT_S)
@@ -403,13 +313,15 @@ class SearchingSink:
         self.asked.set()
 
 
-def test_campaign_results_go_to_the_sinks_for_all_runs_and_into_no_table(valkey, board, results, products, tmp_path):
+def test_campaign_results_go_to_the_sinks_for_all_runs_and_into_no_table(
+    valkey, job_queue, results, products, tmp_path
+):
     every = SearchingSink()
 
     def tell_run(run: str, seq_num: int) -> None:
         store_summary(results, products, seq_num, run=run)
         key = BatchKey(run=run, exposure_id=DAY * 100_000 + seq_num, pipeline="quicklook")
-        board.publish(EventKind.SUMMARY_READY, batch=key)
+        job_queue.publish(EventKind.SUMMARY_READY, batch=key)
 
     async def scenario():
         store_summary(results, products, 3, run="newpsf")
@@ -423,13 +335,13 @@ def test_campaign_results_go_to_the_sinks_for_all_runs_and_into_no_table(valkey,
             assert set(stage.table()) == {"12"}
             assert every.n_looks == 3, "a campaign's and a request's too"
             every.asked.clear()
-            board.publish(EventKind.CALIB_CERTIFIED, data={"calib_id": "x"})
+            job_queue.publish(EventKind.CALIB_CERTIFIED, data={"calib_id": "x"})
             await asyncio.wait_for(every.asked.wait(), TIMEOUT_S)
 
     asyncio.run(scenario())
 
 
-def test_the_witness_channel_shows_the_configured_detector(valkey, board, results, products, tmp_path):
+def test_the_witness_channel_shows_the_configured_detector(valkey, job_queue, results, products, tmp_path):
     import io
 
     import numpy as np
@@ -445,7 +357,7 @@ def test_the_witness_channel_shows_the_configured_detector(valkey, board, result
             result = make_result(12, 94, products={"binned": "LSSTCam/binned.fits"}, timings={"total_s": 1.5})
             results.put_result(result)
             store_summary(results, products, 12)
-            publish_event(board, 12)
+            publish_event(job_queue, 12)
             key = "lsstcam/2026-11-20/witness_detector/000012/lsstcam_witness_detector_2026-11-20_000012.jpg"
             timeline = "lsstcam/2026-11-20/event_timeline/000012/lsstcam_event_timeline_2026-11-20_000012.png"
             await stage.place.wait_for(lambda: {key, timeline} <= stage.names())
@@ -455,7 +367,7 @@ def test_the_witness_channel_shows_the_configured_detector(valkey, board, result
     asyncio.run(scenario())
 
 
-def test_the_image_analysis_plots_the_stars_of_the_witness(valkey, board, results, products, tmp_path):
+def test_the_image_analysis_plots_the_stars_of_the_witness(valkey, job_queue, results, products, tmp_path):
     stars = {name: [0.01, 0.02, 0.03] for name in ("x", "y", "fwhm_arcsec", "e1", "e2")}
     stars |= {"instrument_mag": [-9.0, -8.0, None], "is_psf_star": [True, True, False]}
     products.put("LSSTCam/stars.json", json.dumps(stars).encode())
@@ -464,7 +376,7 @@ def test_the_image_analysis_plots_the_stars_of_the_witness(valkey, board, result
         async with running(valkey.url, str(tmp_path / "bucket"), results, products) as stage:
             results.put_result(make_result(12, 94, products={"stars": "LSSTCam/stars.json"}))
             store_summary(results, products, 12, metrics={"n_psf_stars_median": 2.0})
-            publish_event(board, 12)
+            publish_event(job_queue, 12)
             key = "lsstcam/2026-11-20/imexam/000012/lsstcam_imexam_2026-11-20_000012.png"
             await stage.place.wait_for(lambda: key in stage.names())
             assert stage.bucket.get(key)[:4] == b"\x89PNG"

@@ -26,10 +26,9 @@ from rapid.publish.rubintv.decide import (
 from rapid.publish.rubintv.models import CELL_INDICATORS, ColumnSpec
 from rapid.publish.rubintv.night import PublishedNight
 from rapid.stores.results.models import DetectorState, DetectorStatus
+from tests.support.publish.rows import LSSTCAM, MAIN
 from tests.support.records import make_summary
 
-LSSTCAM = load_catalogue("LSSTCam")
-MAIN = LSSTCAM.cameras[0]
 INFO = {
     "begin": "2026-11-21T03:00:00",
     "exposure_time_s": 30.0,

@@ -14,8 +14,8 @@ from payloads.focus.observatory_frame import intrinsic_zernikes_um
 from payloads.lsst_pipeline.output_run import check_set_point
 from rapid.outside.butler.set_point import DESIGN
 from rapid.publish import active_optics
-from tests.integration.rapid.publish.aos_repository import CHAIN, AosRepository
-from tests.integration.rapid.publish.test_active_optics import CORNERS, SUMMIT_TERMS, VISIT, make_report, read_um
+from tests.support.publish.active_optics import CORNERS, SUMMIT_TERMS, VISIT, make_report, read_um
+from tests.support.publish.aos_repository import CHAIN, AosRepository
 
 pytestmark = pytest.mark.filterwarnings("ignore:Keyword name 'coord_sys'")  # as ip_isr writes it
 
@@ -74,7 +74,9 @@ def test_without_the_angle_only_a_calibration_that_needs_it_is_unusable(reposito
 
 
 def test_the_design_can_be_chosen(repository, monkeypatch):
-    with closing(active_optics.ActiveOptics(repository.root, CHAIN, repository.products, set_point=DESIGN)) as chosen:
+    with closing(
+        active_optics.ActiveOpticsDestination(repository.root, CHAIN, repository.products, set_point=DESIGN)
+    ) as chosen:
         monkeypatch.setattr(repository, "destination", chosen)
         *_, deviation = send(repository, 3)
     assert [deviation[corner][0] for corner in (191, 195, 199, 203)] == pytest.approx([0.5] * 4)

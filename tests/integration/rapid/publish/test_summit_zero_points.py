@@ -15,7 +15,7 @@ from rapid.publish.consdb_rows import load_columns, make_tables
 from replay.simulated.night import NightSimulator
 from replay.simulated.plan import make_plan
 from tests.cluster.chart import CHART
-from tests.integration.rapid.publish.aos_repository import AosRepository
+from tests.support.publish.aos_repository import AosRepository
 from tests.support.records import make_result, make_summary
 from tests.support.small_field import SmallField
 

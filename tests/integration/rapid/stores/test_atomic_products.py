@@ -7,25 +7,21 @@ import sys
 
 import pytest
 
-from rapid.base.runtime import atomic_files
 from rapid.stores.products.directory import DirectoryStore
 from tests.support.waiting import TIMEOUT_S
 
 KILLED_BEFORE_NAMING = """
 import os, signal, sys
 from pathlib import Path
-from rapid.base.runtime import atomic_files
 from rapid.stores.products.directory import DirectoryStore
 
-atomic_files._link_descriptor = lambda *_: os.kill(os.getpid(), signal.SIGKILL)
+Path.replace = lambda *_: os.kill(os.getpid(), signal.SIGKILL)
 DirectoryStore(Path(sys.argv[1])).put("a/b.fits", b"x" * 3_000_000)
 """
 
 
-@pytest.fixture(params=["without a name first", "under a temporary name first"])
-def store(request, tmp_path, monkeypatch):
-    if request.param.startswith("under"):
-        monkeypatch.setattr(atomic_files, "_write_via_unnamed_file", lambda *_, **__: False)
+@pytest.fixture
+def store(tmp_path):
     return DirectoryStore(tmp_path / "products")
 
 
@@ -45,8 +41,7 @@ def test_the_permissions_of_a_product_follow_the_umask(store):
     assert (store.root / "a/b.fits").stat().st_mode & 0o777 == 0o640
 
 
-@pytest.mark.skipif(not hasattr(os, "O_TMPFILE"), reason="this system has no files without a name")
-def test_a_writer_killed_before_the_end_leaves_nothing(tmp_path):
+def test_a_writer_killed_before_the_end_leaves_only_a_file_that_the_cleanup_deletes(tmp_path):
     ended = subprocess.run([sys.executable, "-c", KILLED_BEFORE_NAMING, str(tmp_path)], check=False, timeout=TIMEOUT_S)
     assert ended.returncode == -signal.SIGKILL
-    assert list((tmp_path / "a").iterdir()) == []
+    assert [file.is_temporary for file in DirectoryStore(tmp_path).list_files("a")] == [True]

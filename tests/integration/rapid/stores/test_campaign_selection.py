@@ -2,11 +2,11 @@
 
 import pytest
 
-from rapid.board.campaign.plan import choose_exposures
-from rapid.board.requests.archive import RequestArchive
-from rapid.board.requests.campaigns import CampaignSelection
-from rapid.board.requests.errors import BadRequestError
-from rapid.board.requests.models import RequestRecord, RequestSpec, RequestState
+from rapid.coordination.campaign.plan import choose_exposures
+from rapid.coordination.requests.archive import RequestArchive
+from rapid.coordination.requests.campaigns import CampaignSelection
+from rapid.coordination.requests.errors import BadRequestError
+from rapid.coordination.requests.models import RequestRecord, RequestSpec, RequestState
 from rapid.stores.results.missing_afterburner import MissingAfterburnerQuery
 from rapid.stores.results.models import DetectorState, DetectorStatus
 from tests.support.records import make_result, make_summary

@@ -96,16 +96,15 @@ def test_a_rejected_result_is_listed_and_is_due_again_after_a_change_or_a_retry(
     assert changed.exposure == summary.exposure
     changes.record_outcomes(DESTINATION, CAMERA, [(changed, None)])
     assert changes.due(DESTINATION, CAMERA, limit=9) == []
-    assert (changes.retry_rejected(DESTINATION, CAMERA), changes.try_again(DESTINATION, CAMERA)) == (1, 0)
+    assert (changes.retry_rejected(DESTINATION, CAMERA), changes.retry_rejected(DESTINATION, CAMERA)) == (1, 0)
     assert [summary_due.name for summary_due in changes.due(DESTINATION, CAMERA, limit=9)] == [first.name]
 
 
 def test_a_new_destination_is_not_sent_earlier_results(results, changes):
     for day_obs, seq_num in ((20261101, 1), (20261119, 2), (20261120, 3), (20261120, 4)):
         put(results, seq_num, day_obs=day_obs, gathered_at=WHEN + timedelta(hours=seq_num))
-    assert changes.begin(DESTINATION, CAMERA, since=WHEN + timedelta(hours=3.5))
-    changes.make_due(DESTINATION, CAMERA, [(2026111900002, "quicklook", "prompt"), (1, "of another", "store")])
-    assert [summary_due.exposure % 100_000 for summary_due in changes.due(DESTINATION, CAMERA, limit=9)] == [4, 2]
+    assert changes.begin(DESTINATION, CAMERA, first_night=20261119)
+    assert [summary_due.exposure % 100_000 for summary_due in changes.due(DESTINATION, CAMERA, limit=9)] == [4, 3, 2]
     assert not changes.begin(DESTINATION, CAMERA), "only once"
     assert changes.begin(OTHER_DESTINATION, CAMERA, first_night=20261120)
     assert [summary_due.exposure % 100_000 for summary_due in changes.due(OTHER_DESTINATION, CAMERA, limit=9)] == [4, 3]
@@ -150,19 +149,3 @@ def test_calibs_are_due_when_their_state_changes(results, changes, tmp_path):
     assert [summary_due.due.name for summary_due in changes.list_rejected(DESTINATION, CAMERA)] == ["calib bias 94"]
     assert changes.retry_rejected(DESTINATION, CAMERA) == 1
     assert changes.due_calibs(DESTINATION, CAMERA) == [line]
-
-
-def test_results_from_before_the_counters_existed_are_due(results_url):
-    from rapid.stores.results.store import open_results
-    from tests.support.older_results import downgrade_to
-
-    store = open_results(results_url)
-    put(store, 1)
-    put(store, 1, version=2)
-    downgrade_to(store, "0008")
-    store.close()
-    store = open_results(results_url)
-    try:
-        assert due(DeliveryLedger(store.engine)) == {"prompt 20261120": [1]}
-    finally:
-        store.close()

@@ -23,7 +23,7 @@ from rapid.stores.retention.cleanup import Cleanup
 from rapid.stores.retention.models import FileCategory, RetentionPolicy
 from tests.support.records import make_result
 from tests.support.settling import settle
-from tests.unit.payloads.verdict.test_reference import N_STARS, make_summary_and_result
+from tests.support.verdict.reference import N_STARS, make_summary_and_result
 
 CAMERA = load_camera("LATISS")
 NOW = datetime(2026, 12, 10, 18, tzinfo=UTC)
@@ -32,11 +32,12 @@ POLICY = RetentionPolicy({FileCategory.DETAILS: 30})
 AMPS = {amp.name: {"gain_electron_per_adu": 1.1, "read_noise_electron": 7.0} for amp in CAMERA.detectors[0].amps}
 
 
-def expose(results, day_obs, seq_num, **options):
+def expose(results, day_obs, seq_num, *, noise_e=26.0, **options):
     """Store an exposure of one field without a catalogue, and return its summary."""
     summary, result = make_summary_and_result(seq_num, **options)
     for record in (summary, result):
         record.day_obs, record.exposure = day_obs, day_obs * 100_000 + seq_num
+    result.metrics["sky_noise_e"] = summary.metrics["sky_noise_e_median"] = noise_e
     result.amps, result.finished_at = AMPS, NOW - timedelta(days=20)
     results.put_result(result)
     add_verdict(summary, results, [result])
@@ -47,7 +48,7 @@ def expose(results, day_obs, seq_num, **options):
 def expose_old_night(results):
     """Store a clear exposure, the deepest one, and a cloudy one."""
     expose(results, OLD, 1, n_seen=N_STARS - 5)
-    expose(results, OLD, 2)
+    expose(results, OLD, 2, noise_e=25.0)
     expose(results, OLD, 3, n_seen=N_STARS - 10, loss_mag=1.5)
 
 
@@ -104,7 +105,7 @@ def test_the_grades_stay_when_the_night_is_settled_again(results, cleanup):
 
 def test_a_field_keeps_one_reference_by_which_cloud_is_found_later(results, cleanup):
     expose_old_night(results)
-    expose(results, OLD, 4, n_seen=N_STARS - 20, exposure_time_s=300.0)
+    expose(results, OLD, 4, n_seen=N_STARS - 20, exposure_time_s=300.0, loss_mag=3.0)
     expire(cleanup)
     assert [bool(read(results, OLD, seq_num).areas) for seq_num in (1, 2, 3, 4)] == [False, True, False, False]
 

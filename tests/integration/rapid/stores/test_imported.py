@@ -11,16 +11,8 @@ from rapid.cli import app
 from rapid.stores.results.changes import DeliveryLedger
 from rapid.stores.results.features import FeatureStore
 from rapid.stores.results.store import ResultsStore, open_results
-from tests.integration.rapid.importing.test_import import (
-    CAMERA,
-    CCDS,
-    NIGHT,
-    QUICKLOOK,
-    VISIT1,
-    read_night,
-    write_table,
-)
 from tests.support.features import make_features
+from tests.support.importing.imports import CAMERA, CCDS, NIGHT, QUICKLOOK, VISIT1, read_night, write_table
 from tests.support.records import make_summary
 
 

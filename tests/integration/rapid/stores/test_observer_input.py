@@ -37,7 +37,6 @@ def test_flagged_and_overridden_exposures_are_ignored(results):
         ignored=frozenset({FIRST + 1, FIRST + 2, FIRST + 3}),
         accepted=frozenset({FIRST + 3}),
         unfit=frozenset({FIRST + 1}),
-        graded_nights=frozenset({DAY_OBS}),
     )
     assert read_observer_input(results.engine, "Cam") == expected
     assert read_observer_input(results.engine, "Other") == ObserverInput()

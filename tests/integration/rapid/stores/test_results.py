@@ -10,56 +10,18 @@ from datetime import datetime, timedelta
 
 import pytest
 import sqlalchemy as sa
-from alembic.autogenerate import compare_metadata
-from alembic.migration import MigrationContext
 
 from rapid.errors import BadRecordError, ConfigurationError, LeaseLostError, Retry, StoreError
-from rapid.stores.results import migrations, schema
-from rapid.stores.results.migrations import NEWEST_REVISION
+from rapid.stores.results import schema
 from rapid.stores.results.models import CalibRecord, DetectorState, DetectorStatus, QuarantineRecord
 from rapid.stores.results.night import iter_summaries
 from rapid.stores.results.store import open_results
-from tests.integration.rapid.stores.write_together import open_and_write
 from tests.support.fork_server import get_fork_context
-from tests.support.older_results import downgrade_to
 from tests.support.records import WHEN, make_result, make_summary
+from tests.support.stores.write_together import open_and_write
 from tests.support.waiting import TIMEOUT_S
 
 EXPOSURE = 2026112000001
-
-
-@pytest.mark.parametrize("revision", ["0001", "0005", "0010"])
-def test_an_older_database_gets_the_present_tables(results, results_url, revision):
-    downgrade_to(results, revision)
-    results.close()
-    again = open_results(results_url)
-    with again.engine.connect() as connection:
-        context = MigrationContext.configure(connection, opts={"compare_type": True})
-        assert compare_metadata(context, schema.metadata) == []
-        assert connection.execute(sa.text("SELECT version_num FROM alembic_version")).scalars().all() == [
-            NEWEST_REVISION
-        ]
-    again.close()
-
-
-def test_an_addition_keeps_the_revision_that_earlier_releases_know(results, results_url, monkeypatch):
-    results.put_result(make_result())
-    results.close()
-    filled = []
-    added = sa.Table("addition_of_this_test", sa.MetaData(), sa.Column("n", sa.Integer))
-    monkeypatch.setattr(
-        migrations, "ADDITIONS", {"a new table": lambda connection: filled.append(added.create(connection))}
-    )
-    for is_last in (False, True):  # the second time, it is there
-        again = open_results(results_url)
-        with again.engine.begin() as connection:
-            assert connection.execute(sa.text("SELECT version_num FROM alembic_version")).scalars().all() == ["0011"]
-            assert sa.inspect(connection).has_table(added.name)
-            assert migrations.find_missing_additions(connection) == []
-            if is_last:
-                added.drop(connection)
-        again.close()
-    assert len(filled) == 1
 
 
 def test_a_result_comes_back_as_it_was_put(results):
@@ -261,7 +223,7 @@ def test_a_newer_master_replaces_an_imported_calib_only_if_the_site_asks(results
     monkeypatch.setenv("RAPID_CAMERA_PATH", str(tmp_path))
     built = _calib("a")(1).model_copy(update={"camera": "Summit"})
     day = timedelta(days=1)
-    origin = {"calib_id": "theirs", "certified_by": "operator", "note": "imported from a run"}
+    origin = {"calib_id": "theirs", "certified_by": "operator", "butler_dataset": "8c1f"}
     imported = built.model_copy(
         update=origin | {"valid_from": built.valid_from - day, "valid_to": built.valid_from + day}
     )

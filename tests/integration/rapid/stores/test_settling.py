@@ -27,7 +27,7 @@ from rapid.reports.keepers import SettledNights
 from rapid.stores.nightlog.models import Flag
 from rapid.stores.nightlog.store import NightLog
 from rapid.stores.products.store import open_products
-from rapid.stores.results.due import DueStore, NightKey, Stage
+from rapid.stores.results.due import DueStore, NightKey, SettlingStage
 from rapid.stores.results.due_schema import mark_all_nights
 from rapid.stores.results.raw_contents import EnqueuedRaws, EnqueuedRawStore
 from rapid.stores.results.settling_lease import SettlingLease
@@ -35,8 +35,8 @@ from rapid.stores.results.sql import DamagedPageError
 from rapid.stores.results.store import ResultsStore, open_results
 from replay.checking.invariant_settling import find_unsettled_results
 from tests.support.settling import settle
+from tests.support.verdict.reference import make_summary_and_result
 from tests.support.waiting import TIMEOUT_S
-from tests.unit.payloads.verdict.test_reference import make_summary_and_result
 
 CAMERA, NOW = "LATISS", datetime(2026, 12, 1, tzinfo=UTC)
 DAYS = FIRST, SECOND, THIRD = 20261101, 20261102, 20261103
@@ -258,13 +258,13 @@ def test_a_pass_that_has_lost_its_lease_stores_no_hindsight(results, products):
     night = NightKey(CAMERA, "prompt", FIRST)
     stalled, other = (Settler(results, products, load_camera(CAMERA)) for _ in range(2))
     assert (stalled.lead(), other.lead()) == (True, False)
-    stalled.advance(Stage(night, is_hindsight=True), must_pause=lambda: True)
+    stalled.advance(SettlingStage(night, is_hindsight=True), must_pause=lambda: True)
 
     with results.engine.begin() as connection:
         connection.execute(sa.text("UPDATE settling_lease SET renewed_s = renewed_s - 60"))
     assert other.lead()
     while stalled.begun:
-        stalled.advance(Stage(night, is_hindsight=True))
+        stalled.advance(SettlingStage(night, is_hindsight=True))
     assert read_stored_hindsight(results, night) is None
     assert not stalled.lead()
 
@@ -327,17 +327,13 @@ def test_an_override_renews_only_the_nights_that_depend_on_it(local):
         )
 
 
-@pytest.mark.parametrize("is_migrated", [False, True], ids=["written by an old role", "written before the upgrade"])
-def test_an_unfinished_night_of_an_earlier_version_is_repaired_silently(results, results_url, products, is_migrated):
+def test_an_unfinished_night_of_an_earlier_version_is_repaired_silently(results, products):
     expose_backlog(results)
     with results.engine.begin() as connection:
         connection.execute(sa.text("DELETE FROM night_due"))
         connection.execute(sa.text("UPDATE exposure_features SET summary_version = NULL, target = NULL"))
-        if is_migrated:
-            connection.execute(sa.text("DELETE FROM schema_addition WHERE name LIKE 'marks %'"))
+        mark_all_nights(connection)
     seen = results.summaries(CAMERA), results.night_stamp(CAMERA, day_obs=FIRST)
-    open_results(results_url).close()
-    assert bool(results.due_nights(CAMERA)) == is_migrated
 
     settle(results, products)
     assert count_bad(results) == 2
@@ -345,10 +341,10 @@ def test_an_unfinished_night_of_an_earlier_version_is_repaired_silently(results,
 
 
 def test_a_night_that_fails_stays_due_and_stops_no_other(local, tmp_path, monkeypatch):
-    def fail_in_first_night(results, camera, day_obs, *others):
+    def fail_in_first_night(results, camera, day_obs, *others, **options):
         if day_obs == FIRST:
             raise ValueError("an unforeseen value")
-        return apply_grades(results, camera, day_obs, *others)
+        return apply_grades(results, camera, day_obs, *others, **options)
 
     apply_grades = night_pass.apply_grades
     monkeypatch.setattr(night_pass, "apply_grades", fail_in_first_night)

@@ -9,11 +9,12 @@ import sqlalchemy as sa
 
 from rapid.errors import StoreError
 from rapid.outside.butler.lazy_import import daf_butler
-from rapid.stores.results import engine as engines
 from rapid.stores.results import schema, silent_server, sql
+from rapid.stores.results.migrations import NEWEST_REVISION, upgrade
 from rapid.stores.results.store import open_results
+from tests.support.older_results import load_archived_store
 from tests.support.pgbouncer import serve_pgbouncer
-from tests.support.postgres import frozen, serve_postgres
+from tests.support.postgres import empty_database, frozen, serve_postgres
 from tests.support.records import make_result, make_summary
 from tests.support.waiting import TIMEOUT_S, wait_until
 
@@ -77,29 +78,27 @@ def test_clients_wait_in_the_queue_of_a_pooler_that_has_no_room_for_a_probe(serv
 
 
 def test_a_migration_gives_way_during_a_backup_and_succeeds_after_it(server, monkeypatch):
-    monkeypatch.setattr(engines, "MIGRATION_PAUSE_S", 0.2)
-    open_results(server).close()
+    monkeypatch.setattr(upgrade, "LOCK_PAUSE_S", 0.2)
+    load_archived_store(server)
     with ThreadPoolExecutor() as new_roles, psycopg.connect(server, autocommit=True) as gather:
-        gather.execute("ALTER TABLE exposure_features DROP COLUMN summary_version")
-        gather.execute("DELETE FROM schema_addition WHERE name = 'versions of features'")
         gather.execute(f"SET lock_timeout = '{TIMEOUT_S:.0f}s'")
         with psycopg.connect(server) as backup:
-            backup.execute("LOCK TABLE exposure_features IN ACCESS SHARE MODE")  # as pg_dump does
+            backup.execute("LOCK TABLE alert IN ACCESS SHARE MODE")  # as pg_dump does
             starts = [new_roles.submit(open_results, server) for _ in range(3)]
             waits = wait_until(lambda: gather.execute("SELECT locktype FROM pg_locks WHERE NOT granted").fetchall())
             assert waits == [("relation",)], "the other roles wait without a transaction"
-            gather.execute("SELECT count(*) FROM exposure_features")
+            gather.execute("SELECT count(*) FROM alert")
             assert not any(start.done() for start in starts)
 
         for start in starts:
             start.result().close()
-        gather.execute("SELECT summary_version FROM exposure_features")
+        assert gather.execute("SELECT * FROM alembic_version").fetchall() == [(NEWEST_REVISION,)]
 
 
 @pytest.mark.parametrize("deadlock_timeout", ["1s", "2s"])
 def test_a_migration_interrupts_an_autovacuum(deadlock_timeout):
     with serve_postgres() as url, psycopg.connect(url, autocommit=True) as admin:
-        open_results(url).close()
+        load_archived_store(url)
         for setting in ("autovacuum = on", "autovacuum_naptime = 1", f"deadlock_timeout = '{deadlock_timeout}'"):
             admin.execute(f"ALTER SYSTEM SET {setting}")
         admin.execute("SELECT pg_reload_conf()")
@@ -111,7 +110,6 @@ def test_a_migration_interrupts_an_autovacuum(deadlock_timeout):
                     AS SELECT former_features.* FROM generate_series(1, 500000) LEFT JOIN former_features ON false;
                 DROP TABLE former_features;
                 ALTER TABLE exposure_features DROP COLUMN summary_version;
-                DELETE FROM schema_addition WHERE name = 'versions of features';
             """)
         vacuums = "SELECT 1 FROM pg_stat_progress_vacuum WHERE relid = 'exposure_features'::regclass"
         wait_until(lambda: admin.execute(vacuums).fetchall())
@@ -121,6 +119,7 @@ def test_a_migration_interrupts_an_autovacuum(deadlock_timeout):
 
 
 def test_a_frozen_writer_loses_its_locks(server, monkeypatch):
+    empty_database(server)
     with contextlib.closing(open_results(server)) as silent, contextlib.closing(open_results(server)) as successor:
         silent.put_result(make_result(5))
         with contextlib.ExitStack() as writing:

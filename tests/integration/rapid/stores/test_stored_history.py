@@ -14,7 +14,7 @@ from rapid.stores.results.store import open_results
 from tests.support.features import make_features
 from tests.support.records import make_summary
 from tests.support.stored_features import store_features
-from tests.unit.payloads.verdict.test_reference import make_summary_and_result
+from tests.support.verdict.reference import make_summary_and_result
 
 
 def judge_and_store(results, seq_num, *, day_obs=20261120, **fields):
@@ -60,15 +60,16 @@ def test_the_kept_search_finds_the_deepest_exposures_of_a_drifting_field(results
     rng, records = np.random.default_rng(1), []
     for index in (*range(1, 30), 0, *range(30, 36)):
         setup = {"ra_deg": (359.9 + 0.006 * index) % 360.0, "dec_deg": rng.normal(0.0, 0.002)}
+        dimming = 0.01 * rng.integers(100) - 2.0 * (not index)
         features = make_features(
-            index, setup=setup, sources={"n_star_like": int(rng.integers(1000)) + 1000 * (not index)}
+            index, setup=setup, dimming=dimming, noise=1e4, sources={"n_star_like": int(rng.integers(1000))}
         )
         earlier = [
             record
             for record in records
             if record.exposure_id < features.exposure_id and features.setup.has_same_pointing(record.setup)
         ]
-        deepest = sorted(earlier, key=lambda record: (record.sources.n_star_like, record.exposure_id))[-8:]
+        deepest = sorted(earlier, key=lambda record: (-record.photometry.dimming_mag.value, record.exposure_id))[-8:]
         found = FeatureStore(results.engine).deepest_of_field(make_summary(index + 1), features.setup)
         assert {record.exposure_id for record in found} == {record.exposure_id for record in deepest}
         store_features(results, "LSSTCam", [features])

@@ -8,7 +8,7 @@ from astropy.io import fits
 
 from payloads.verdict.grades import Judgement
 from rapid.judging import series
-from rapid.system.standalone import judge
+from rapid.system.standalone import reporting
 from tests.support.judged_folder import judge_folder
 from tests.support.small_cameras import make_sky
 
@@ -28,15 +28,17 @@ def raws(tmp_path, monkeypatch):
 
 
 def test_each_exposure_is_judged_once_and_a_night_has_the_baselines_of_the_one_before(raws, tmp_path, monkeypatch):
-    judge_features = Mock(wraps=series.judge_features)
-    monkeypatch.setattr(series, "judge_features", judge_features)
+    assess_features = Mock(wraps=series.assess_features)
+    monkeypatch.setattr(series, "assess_features", assess_features)
     judge_folder(raws, tmp_path / "data")
 
-    histories = [call.args[1] for call in judge_features.call_args_list]
+    histories = [call.args[1] for call in assess_features.call_args_list]
     assert [len(history.nights) for history in histories] == [0, 0, 1]
 
 
 def test_if_hindsight_fails_an_exposure_is_compared_with_the_earlier_ones(raws, tmp_path, monkeypatch):
-    monkeypatch.setattr(judge, "judge_with_hindsight", lambda summaries, *_, **__: ((one, None) for one in summaries))
+    monkeypatch.setattr(
+        reporting, "judge_with_hindsight", lambda summaries, *_, **__: ((one, None) for one in summaries)
+    )
     exposures = judge_folder(raws, tmp_path / "data").exposures
     assert [exposure.verdict.judgement for exposure in exposures.values()] == [Judgement.GOOD] * len(STARTS)

@@ -19,11 +19,12 @@ from tests.support.postgres import serve_postgres
 from tests.support.valkey import serve_valkey
 
 
-def test_a_new_password_of_redis(tmp_path, monkeypatch):
+@pytest.mark.parametrize("form", ["redis://head:first-word@{}", "redis://{}?username=head&password=first-word"])
+def test_a_new_password_of_redis(tmp_path, monkeypatch, form):
     monkeypatch.setenv("RAPID_REDIS_URL_FILE", str(file := tmp_path / "url"))
     with serve_valkey(tmp_path / "valkey") as server, redis.Redis.from_url(server.url) as admin:
         admin.execute_command("ACL", "SETUSER", "head", "on", ">first-word", "~*", "&*", "+@all")
-        file.write_text(url := server.url.replace("://", "://head:first-word@"))
+        file.write_text(url := form.format(server.url.removeprefix("redis://")))
         with contextlib.closing(JobQueue(url, "LATISS")) as job_queue:
             job_queue.ping()
             admin.execute_command("ACL", "SETUSER", "head", "resetpass", ">second-word")

@@ -26,9 +26,9 @@ from rapid.stores.results.models import CalibState
 from rapid.stores.results.store import open_results
 from replay.simulated.night import NightSimulator, directory_sink
 from replay.simulated.plan import make_plan
-from tests.compatibility.installation import Installation
 from tests.support.environment import make_clean_environment
 from tests.support.fork_server import ForkedProcess, run_rapid
+from tests.support.installation import Installation
 from tests.support.small_cameras import make_sky
 from tests.support.waiting import wait_until
 

@@ -20,7 +20,7 @@ from tests.support.fork_server import run_rapid
 from tests.support.judged_folder import judge_folder
 from tests.support.siril import stack_with_siril
 from tests.support.small_cameras import make_sky
-from tests.system.rapid.test_any_folder import write
+from tests.support.system.any_folder import write
 
 SHAPE, SKY_E = (300, 400), 400.0
 STARS = np.maximum(make_sky(SHAPE, fwhm_px=3.5, n_stars=60) - SKY_E, 0.0)
@@ -70,4 +70,5 @@ def test_judge_leaves_out_what_an_observer_has_rejected(tmp_path):
     judged = run_rapid("judge", "raws", "--keep", cwd=tmp_path)
     assert judged.stdout.split() == ["raws/0.fits"]
     assert "raws/1.fits is left out (Bad): Graded Bad by me" in judged.stderr
-    assert "ignores the limits that were set on the Night page" in judged.stderr
+    assert "the limits that were set on the Night page apply" in judged.stderr
+    assert "2 sky exposures: 1 Good, 1 Bad" in judged.stderr

@@ -34,21 +34,21 @@ def take(folder: Path, seq_num: int) -> int:
     return exposure_id
 
 
-def wait_for_announced(board: JobQueue, exposure_id: int, *, n: int = 9) -> None:
+def wait_for_announced(job_queue: JobQueue, exposure_id: int, *, n: int = 9) -> None:
     """Wait until ``n`` detectors of an exposure were announced as ingested."""
     last = "0-0"
     for _ in range(120):
-        if len(board.execute(store.get_announced, exposure_id)) >= n:
+        if len(job_queue.execute(store.get_announced, exposure_id)) >= n:
             return
-        for entry_id, _message in board.execute(store.follow_ingested, last, timeout_s=2.0):
+        for entry_id, _message in job_queue.execute(store.follow_ingested, last, timeout_s=2.0):
             last = entry_id
     pytest.fail(f"{exposure_id} was not ingested")
 
 
-def wait_for_status(board: JobQueue, condition: Callable[[store.IngestStatus], bool]) -> None:
+def wait_for_status(job_queue: JobQueue, condition: Callable[[store.IngestStatus], bool]) -> None:
     """Wait until the status of the ingest process, which it writes every few seconds, meets a condition."""
     wait_until(
-        lambda: any(condition(status) for status in board.execute(store.get_statuses)),
+        lambda: any(condition(status) for status in job_queue.execute(store.get_statuses)),
         "the status of the ingest process",
     )
 
@@ -69,25 +69,25 @@ def test_raws_copied_in_are_in_the_butler_once_though_ingest_is_killed_in_the_mi
     supervisor.start()
     try:
         pid = supervisor.processes()["ingest"]
-        with JobQueue(supervisor.redis_url, "SmallCam9") as board:
+        with JobQueue(supervisor.redis_url, "SmallCam9") as job_queue:
             first = take(folder, 1)
-            wait_for_announced(board, first)
+            wait_for_announced(job_queue, first)
             with sqlite3.connect(repo / "gen3.sqlite3", isolation_level=None) as database:
                 database.execute("BEGIN IMMEDIATE")  # no batch ends while this lasts
                 second = take(folder, 2)
-                wait_for_status(board, lambda status: status.n_waiting > 0)
+                wait_for_status(job_queue, lambda status: status.n_waiting > 0)
                 os.kill(pid, signal.SIGKILL)
                 supervisor.wait_for_end("ingest", pid, timeout_s=TIMEOUT_S)
                 database.execute("ROLLBACK")
             database.close()
-            wait_for_announced(board, second)
+            wait_for_announced(job_queue, second)
             new_pid = supervisor.wait_for_process("ingest", timeout_s=TIMEOUT_S, other_than=pid)
             # The same raws under second names, then a new one. Once that is ingested, the copies have been handled.
             shutil.copytree(folder / "raws" / "20261120", folder / "raws" / "copies")
             third = take(folder, 3)
-            wait_for_announced(board, third)
+            wait_for_announced(job_queue, third)
             assert supervisor.processes()["ingest"] == new_pid
-            assert board.execute(store.count_failed_files) == 0
+            assert job_queue.execute(store.count_failed_files) == 0
     finally:
         supervisor.stop()
     assert supervisor.processes() == {}

@@ -18,13 +18,13 @@ def test_a_killed_ingest_loses_and_duplicates_nothing_and_the_head_starts_when_r
     exposures = take_all(make_plan(SCIENCE), roles.raws)
     messages = []
     for _ in range(10):
-        messages = messages or roles.board.execute(store.follow_ingested, "0-0")
+        messages = messages or roles.job_queue.execute(store.follow_ingested, "0-0")
     assert messages
     roles.kill("ingest-0")
     roles.start("ingest", "ingest-0", **options)
     roles.wait_for_summary(exposures[-1])
     for exposure_id in exposures:
-        assert len(roles.board.execute(store.get_announced, exposure_id)) == 9
+        assert len(roles.job_queue.execute(store.get_announced, exposure_id)) == 9
     with Butler.from_config(str(repo)) as butler:
         refs = butler.query_datasets("raw", collections="SmallCam9/raw/all", limit=None)
         assert len(refs) == 9

@@ -5,11 +5,11 @@ from collections.abc import Iterator
 
 import pytest
 
-from rapid.board.control.store import ControlStore
+from rapid.coordination.control.store import ControlStore
 from rapid.definitions.pipeline.store import default_pipeline_registry
 from rapid.system.camera import load_and_register_camera
 from tests.support.fleet import CAMERA, Fleet, open_fleet
-from tests.system.rapid.odd_machines.trials import DETECTORS, TIME_LIMIT_S
+from tests.support.system.trials import DETECTORS, TIME_LIMIT_S
 
 CADENCE_S = 34
 """The cadence for load shedding. The tests take each exposure as soon as the last is done, which leaves no spare worker."""

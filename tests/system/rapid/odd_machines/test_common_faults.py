@@ -5,16 +5,16 @@ from collections.abc import Iterator
 
 import pytest
 
-from rapid.board.health.findings import FindingKind
+from rapid.coordination.health.findings import FindingKind
 from tests.support.fleet import Fleet
 from tests.support.postgres import serve_postgres
-from tests.support.waiting import wait_until
-from tests.system.rapid.odd_machines.trials import (
+from tests.support.system.stoppages import failing_postgresql, with_file
+from tests.support.system.trials import (
     check_exposure,
     list_odd,
     start_all,
 )
-from tests.system.rapid.test_stoppages import failing_postgresql, with_file
+from tests.support.waiting import wait_until
 
 pytestmark = [pytest.mark.slow("starts eight roles, and a warning takes half a minute"), pytest.mark.timeout(900)]
 
@@ -61,7 +61,8 @@ def test_a_common_fault_accuses_nobody(fleet, fault, is_pinned):
             )
 
         if fault == "library":
-            assert {letter.attempts for letter in fleet.job_queue.dead_letters()} == {2}
+            # No worker shows that it is sound, so two failures do not prove a job bad.
+            assert {letter.attempts for letter in fleet.job_queue.dead_letters()} == {3}
         else:
             fleet.wait_for_summary(exposure_id)
         check_exposure(fleet)

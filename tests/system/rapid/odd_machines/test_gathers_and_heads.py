@@ -4,7 +4,7 @@ import psycopg
 import pytest
 
 from tests.support.postgres import serve_postgres
-from tests.system.rapid.odd_machines.trials import ODD_WAYS, check_exposure, check_odd_process, check_warning, start_all
+from tests.support.system.trials import ODD_WAYS, check_exposure, check_odd_process, check_warning, start_all
 
 pytestmark = [pytest.mark.slow("starts eight roles, and a warning takes half a minute"), pytest.mark.timeout(900)]
 

@@ -2,7 +2,7 @@
 
 import pytest
 
-from tests.system.rapid.odd_machines.trials import ODD_WAYS, check_odd_process
+from tests.support.system.trials import ODD_WAYS, check_odd_process
 
 pytestmark = [pytest.mark.slow("starts eight roles, and a warning takes half a minute"), pytest.mark.timeout(900)]
 

@@ -4,7 +4,7 @@ import time
 
 import pytest
 
-from tests.system.rapid.outcomes.situations import list_told, pause, play
+from tests.support.system.situations import list_told, pause, play
 
 pytestmark = [pytest.mark.slow("an alert follows a stoppage after a minute"), pytest.mark.timeout(900)]
 

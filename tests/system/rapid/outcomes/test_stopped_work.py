@@ -2,9 +2,9 @@
 
 import pytest
 
-from rapid.board.health.findings import FindingKind
+from rapid.coordination.health.findings import FindingKind
+from tests.support.system.situations import list_told, play
 from tests.support.waiting import wait_until
-from tests.system.rapid.outcomes.situations import list_told, play
 
 pytestmark = [pytest.mark.slow("an alert follows a stoppage after a minute"), pytest.mark.timeout(900)]
 

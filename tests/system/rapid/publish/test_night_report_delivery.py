@@ -3,10 +3,10 @@
 from datetime import UTC, datetime, timedelta
 
 from rapid.stores.alerts.night_state import NightState, NightStateChange, NightStateStore
-from tests.integration.rapid.publish.alerts.services import serve_web
+from tests.support.alerts.services import serve_web
+from tests.support.reports.digest import CLOUDS, expose
+from tests.support.system.roles import Roles
 from tests.support.waiting import wait_until
-from tests.system.rapid.conftest import Roles
-from tests.unit.rapid.reports.test_digest import CLOUDS, expose
 
 
 def test_the_report_arrives_once_although_the_role_is_restarted(roles: Roles):

@@ -17,8 +17,8 @@ from rapid.stores.products.store import open_products
 from rapid.stores.results.models import ExposureSummary
 from tests.support.influx import Influx, serve_influx
 from tests.support.night import make_plan, take_all
+from tests.support.system.roles import Roles
 from tests.support.waiting import wait_until
-from tests.system.rapid.conftest import Roles
 
 pytestmark = pytest.mark.timeout(900)
 

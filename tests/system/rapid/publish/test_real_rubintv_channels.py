@@ -13,15 +13,15 @@ import pytest
 from PIL import Image
 
 from rapid.publish.rubintv.channels import load_catalogue
-from tests.compatibility.installation import Installation
-from tests.integration.rapid.publish.real_rubintv import BUCKET, find_skip_reason, serving
-from tests.integration.rapid.publish.test_real_rubintv import SUMMIT_PAGES
+from tests.support.examples.examples import EXAMPLES, install
 from tests.support.influx import serve_influx
+from tests.support.installation import Installation
+from tests.support.publish import summit_nights
+from tests.support.publish.real_rubintv import BUCKET, find_skip_reason, serving
+from tests.support.publish.summit_pages import SUMMIT_PAGES
 from tests.support.s3 import S3Server, serve_s3
 from tests.support.valkey import serve_valkey
 from tests.support.waiting import TIMEOUT_S, wait_until
-from tests.system.examples.conftest import EXAMPLES, install
-from tests.system.rapid.publish import summit_nights
 
 pytestmark = [
     pytest.mark.skipif(find_skip_reason(with_pages=False) is not None, reason=str(find_skip_reason(with_pages=False))),

@@ -36,17 +36,17 @@ def test_workers_are_started_and_drained_by_order(running):
     supervisor, scaler, settings = running
     results = open_results(settings.results)
     store = ClusterOrderStore(results.engine)
-    with JobQueue(supervisor.redis_url, CAMERA) as board:
+    with JobQueue(supervisor.redis_url, CAMERA) as job_queue:
 
         def order(n: int) -> ClusterOrder:
             """Submit an order, and return it once it has finished."""
-            last = board.last_event_id()
+            last = job_queue.last_event_id()
             submitted = store.add(
                 CAMERA, OrderSpec(kind="scale", target=scaler.name, value=n), author="ann", now=datetime.now(UTC)
             )
-            board.publish(EventKind.CLUSTER_CHANGED, data={"order": submitted.id, "state": "waiting"})
+            job_queue.publish(EventKind.CLUSTER_CHANGED, data={"order": submitted.id, "state": "waiting"})
             while True:
-                events = board.events(last, timeout_s=TIMEOUT_S)
+                events = job_queue.events(last, timeout_s=TIMEOUT_S)
                 assert events, "the order was not carried out"
                 last = events[-1].event_id
                 if any(

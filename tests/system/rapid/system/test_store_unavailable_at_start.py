@@ -16,13 +16,13 @@ from tests.support.waiting import TIMEOUT_S
 async def test_a_redis_whose_password_was_changed(tmp_path):
     with serve_valkey(tmp_path) as valkey, redis.Redis.from_url(valkey.url) as operator:
         operator.execute_command("ACL", "SETUSER", "default", "resetpass", ">changed")
-        board = AsyncJobQueue(valkey.url, "LSSTCam", outage_s=0.1)
-        starting = asyncio.create_task(open_with_retries(board.load, asyncio.Event()))
+        job_queue = AsyncJobQueue(valkey.url, "LSSTCam", outage_s=0.1)
+        starting = asyncio.create_task(open_with_retries(job_queue.load_lua_functions, asyncio.Event()))
         assert not (await asyncio.wait({starting}, timeout=0.2))[0]
         await asyncio.to_thread(operator.execute_command, "ACL", "SETUSER", "default", "nopass")
         await asyncio.wait_for(starting, TIMEOUT_S)
-        assert await board.status()
-        await board.close()
+        assert await job_queue.status()
+        await job_queue.close()
 
 
 async def test_a_results_store_whose_disk_is_not_mounted_yet(tmp_path):

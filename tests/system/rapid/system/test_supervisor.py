@@ -43,22 +43,22 @@ def folder(tmp_path, monkeypatch):
     return tmp_path
 
 
-def wait_for_queued(board: JobQueue, exposure_id: int) -> None:
+def wait_for_queued(job_queue: JobQueue, exposure_id: int) -> None:
     """Wait until all raws of an exposure are queued; no worker takes them."""
     key = BatchKey(exposure_id=exposure_id, pipeline="quicklook")
     for _ in range(120):
-        state = board.state(key)
+        state = job_queue.state(key)
         if state is not None and {status.state for status in state.detectors.values()} == {DetectorState.QUEUED}:
             return
-        board.events("$", timeout_s=1.0)
+        job_queue.events("$", timeout_s=1.0)
     pytest.fail(f"{exposure_id} is not queued")
 
 
-def wait_for_joined(board: JobQueue, *, n: int = 1) -> list[str]:
+def wait_for_joined(job_queue: JobQueue, *, n: int = 1) -> list[str]:
     """Wait until ``n`` workers have joined, and return their names."""
     last, names = "0", []
     for _ in range(120):
-        for event in board.events(last, timeout_s=1.0):
+        for event in job_queue.events(last, timeout_s=1.0):
             last = event.event_id
             if event.kind is EventKind.WORKER_JOINED:
                 names.append(str(event.data["worker"]))
@@ -85,8 +85,8 @@ def test_roles_and_valkey_end_when_their_supervisor_is_killed(folder):
         text, _, url = line.rpartition(" ")
         processes = {name: psutil.Process(pid) for name, pid in json.loads(text).items()}
         assert set(processes) == {"head", "gather", "worker-0", VALKEY}
-        with JobQueue(url, "SmallCam9") as board:
-            wait_for_joined(board)  # it has a payload child by now
+        with JobQueue(url, "SmallCam9") as job_queue:
+            wait_for_joined(job_queue)  # it has a payload child by now
         children = processes["worker-0"].children(recursive=True)
         assert children
         supervisor.kill()
@@ -103,18 +103,18 @@ def test_a_killed_valkey_restores_the_job_queue_and_a_killed_worker_rejoins_it(f
     supervisor.start()
     try:
         assert set(supervisor.processes()) == {"head-0", "head-1", "gather", "worker-0", VALKEY}
-        with JobQueue(supervisor.redis_url, "SmallCam9") as board:
-            wait_for_joined(board)
+        with JobQueue(supervisor.redis_url, "SmallCam9") as job_queue:
+            wait_for_joined(job_queue)
             key = BatchKey(exposure_id=2026112000001, pipeline="quicklook")
-            board.post(BatchSpec(key=key, camera="SmallCam9", image_type="science", expected=frozenset({94})))
+            job_queue.post(BatchSpec(key=key, camera="SmallCam9", image_type="science", expected=frozenset({94})))
             wait_for_disk(supervisor.redis_url)
             before = supervisor.processes()
             os.kill(before[VALKEY], signal.SIGKILL)
             supervisor.wait_for_process(VALKEY, timeout_s=TIMEOUT_S, other_than=before[VALKEY])
-            assert board.state(key) is not None
+            assert job_queue.state(key) is not None
             os.killpg(before["worker-0"], signal.SIGKILL)
             supervisor.wait_for_process("worker-0", timeout_s=TIMEOUT_S, other_than=before["worker-0"])
-            wait_for_joined(board, n=2)
+            wait_for_joined(job_queue, n=2)
         assert ended == [(VALKEY, -signal.SIGKILL), ("worker-0", -signal.SIGKILL)]
         assert supervisor.processes()["head-0"] == before["head-0"]
     finally:
@@ -128,21 +128,21 @@ def test_jobs_lost_in_a_power_cut_are_queued_again(folder):
     supervisor = Supervisor(settings, n_workers=0, with_display=False, backoff_s=0.1)
     supervisor.start()
     try:
-        with JobQueue(supervisor.redis_url, "SmallCam9") as board:
+        with JobQueue(supervisor.redis_url, "SmallCam9") as job_queue:
             science = [{"kind": "science", "n": 1, "physical_filter": "r_57"}]
             (first,) = take_all(make_plan(science), folder / "raws")
-            wait_for_queued(board, first)  # everything from the head's start is on disk by now
+            wait_for_queued(job_queue, first)  # everything from the head's start is on disk by now
             (log,) = (folder / "data" / "valkey" / "appendonlydir").glob("*.incr.aof")
             synced = log.stat().st_size
             (second,) = take_all(make_plan(science, first_seq_num=2), folder / "raws")
-            wait_for_queued(board, second)
+            wait_for_queued(job_queue, second)
             pid = supervisor.processes()[VALKEY]
             supervisor.delay_restart(VALKEY, 1.0)
             os.kill(pid, signal.SIGKILL)
             supervisor.wait_for_end(VALKEY, pid, timeout_s=TIMEOUT_S)
             os.truncate(log, synced)
-            wait_for_queued(board, second)
-            assert {key.exposure_id for key in board.recent()} == {first, second}
+            wait_for_queued(job_queue, second)
+            assert {key.exposure_id for key in job_queue.recent()} == {first, second}
     finally:
         supervisor.stop()
 
@@ -153,8 +153,8 @@ def test_a_frozen_role_is_replaced_and_the_others_are_not(folder):
     supervisor.max_silence_s = 10.0
     supervisor.start()
     try:
-        with JobQueue(supervisor.redis_url, "SmallCam9") as board:
-            wait_for_joined(board)
+        with JobQueue(supervisor.redis_url, "SmallCam9") as job_queue:
+            wait_for_joined(job_queue)
         before = supervisor.processes()
         os.kill(before["worker-0"], signal.SIGSTOP)
         replacement = supervisor.wait_for_process("worker-0", other_than=before["worker-0"], timeout_s=TIMEOUT_S)

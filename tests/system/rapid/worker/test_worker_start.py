@@ -36,16 +36,16 @@ def test_the_lease_is_renewed_while_a_slow_payload_process_starts(roles, cold_st
     key = BatchKey(exposure_id=2026112000001, pipeline="quicklook")
     raws = {0: str(roles.raws / "nowhere.fits")}
     spec = BatchSpec(key=key, camera="SmallCam9", image_type="bias", expected=frozenset(raws), raws=raws)
-    roles.board.post(spec)
+    roles.job_queue.post(spec)
     second = wait_for_child(worker, other_than=first.pid)
     second.suspend()
     try:
         roles.wait_for(lambda event: event.kind is EventKind.JOB_STARTED and event.data["attempt"] == 2)
-        until_ms = roles.board.now_ms() + 1.5 * LEASE_MS
+        until_ms = roles.job_queue.now_ms() + 1.5 * LEASE_MS
         last = roles._seen
         heard = []
-        while roles.board.now_ms() < until_ms:
-            events = roles.board.events(last, timeout_s=1.0)
+        while roles.job_queue.now_ms() < until_ms:
+            events = roles.job_queue.events(last, timeout_s=1.0)
             last = events[-1].event_id if events else last
             heard += [(event.kind, event.data) for event in events]
     finally:

@@ -6,15 +6,8 @@ from astropy.coordinates import SkyCoord
 from astropy.wcs import WCS
 
 from payloads.astrometry.catalogue import CatalogueStars, separation_deg
-from payloads.astrometry.matching import (
-    Pointing,
-    list_candidate_orientations,
-    match_points,
-    pixels_to_field_angle,
-    project,
-    solve_astrometry,
-    unproject,
-)
+from payloads.astrometry.matching import list_candidate_orientations, match_points, solve_astrometry
+from payloads.astrometry.projections import Pointing, pixels_to_field_angle, project, unproject
 from rapid.definitions.camera.store import load_camera
 
 CAMERA = load_camera("LSSTCam")

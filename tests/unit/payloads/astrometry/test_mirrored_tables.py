@@ -3,8 +3,8 @@
 import numpy as np
 import pytest
 
-from payloads.astrometry.matching import Pointing, pixels_to_field_angle, unproject
 from payloads.astrometry.mirrored_tables import correct_positions
+from payloads.astrometry.projections import Pointing, pixels_to_field_angle, unproject
 from rapid.definitions.camera.store import load_camera
 
 

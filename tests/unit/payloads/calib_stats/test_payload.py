@@ -12,7 +12,7 @@ from rapid.definitions.camera.models import Box
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.exposure.models import ImageType
 from rapid.errors import PayloadError
-from tests.unit.payloads.quality.quality_images import make_frame
+from tests.support.quality.quality_images import make_frame
 
 CAMERA = "TestCam205"
 CCD = load_camera(CAMERA).by_id[94]

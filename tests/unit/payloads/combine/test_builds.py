@@ -8,7 +8,7 @@ from rapid.definitions.calib_kinds import CALIB_KINDS, CalibKind
 from rapid.definitions.pipeline.store import find_payload
 from rapid.errors import PayloadError
 from rapid.worker.registry import payload_names
-from tests.unit.payloads.raw.amp_raws import DictCalibs, detector, expose, make_raw_frame, raw_bytes
+from tests.support.pixels.amp_raws import DictCalibs, detector, expose, make_raw_frame, raw_bytes
 
 DETECTOR = detector()
 SIZE = (DETECTOR.height, DETECTOR.width)

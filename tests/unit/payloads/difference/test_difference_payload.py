@@ -6,10 +6,15 @@ import numpy as np
 import pytest
 from astropy.io import fits
 
-from payloads.astrometry.matching import unproject
 from payloads.difference.payload import DIFFERENCE_METRICS, DifferenceConfig, SubtractTemplate
 from rapid.errors import PayloadError
-from tests.unit.payloads.difference.sky_scene import (
+from tests.support.difference.difference_payload import (
+    FLUX_E,
+    TEMPLATE_INPUTS,
+    make_transients,
+    transient_pixels,
+)
+from tests.support.difference.sky_scene import (
     CENTRE,
     SIZE,
     Exposure,
@@ -24,16 +29,8 @@ from tests.unit.payloads.difference.sky_scene import (
 pytestmark = [pytest.mark.slow("builds templates, and subtracts them from simulated images"), pytest.mark.timeout(900)]
 """Compiling the kernels takes a minute of CPU time, and longer on a busy machine."""
 
-DITHERS = ((0, 0), (8, -5), (-11, 4), (3, 13))
-TEMPLATE_INPUTS = [
-    Exposure(1 + i, seeing_arcsec=seeing, dither_arcsec=DITHERS[i], angle_deg=angle, transparency=transparency)
-    for i, (seeing, angle, transparency) in enumerate(
-        ((0.8, 10.0, 1.0), (0.7, 10.0, 0.9), (0.9, 13.0, 1.0), (0.8, 100.0, 0.95))
-    )
-]
 INPUT_TRANSIENT = (CENTRE[0] - 0.005, CENTRE[1] + 0.004, 20_000.0)
 """A transient in one of the templates' input exposures."""
-FLUX_E = 6000.0
 
 
 @pytest.fixture(scope="module")
@@ -49,20 +46,6 @@ def templates(sky, tmp_path_factory):
     reports = build(folder, [simulate_frame(sky, exposure) for exposure in exposures])
     assert [report.reason for report in reports] == ["", ""]
     return folder
-
-
-def make_transients(n_side=5, reach_arcsec=80.0):
-    """Return positions and fluxes on a jittered grid."""
-    rng = np.random.default_rng(5)
-    steps = np.linspace(-reach_arcsec, reach_arcsec, n_side)
-    points = np.array([(x, y) for x in steps for y in steps]) + rng.uniform(-4, 4, (n_side**2, 2))
-    ra, dec = unproject(points, centre_ra_deg=CENTRE[0], centre_dec_deg=CENTRE[1])
-    return [(float(ra_deg), float(dec_deg), FLUX_E) for ra_deg, dec_deg in zip(ra, dec, strict=True)]
-
-
-def transient_pixels(exposure):
-    ra, dec, _ = np.array(exposure.new).T
-    return to_pixels(make_boresight(exposure), ra, dec)
 
 
 @pytest.mark.parametrize(

@@ -25,7 +25,7 @@ from payloads.difference.tiles import (
 )
 from rapid.definitions.camera.store import load_camera
 from rapid.errors import ConfigurationError, PayloadError, StoreError
-from tests.unit.payloads.difference.sky_scene import (
+from tests.support.difference.sky_scene import (
     CAMERA,
     CENTRE,
     DETECTOR,

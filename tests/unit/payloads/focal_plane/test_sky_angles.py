@@ -7,7 +7,7 @@ import pytest
 from astropy.coordinates import SkyCoord, get_body
 from astropy.time import Time
 
-from payloads.astrometry.matching import Pointing, unproject
+from payloads.astrometry.projections import Pointing, unproject
 from payloads.focal_plane.sky_angles import (
     altaz_axes,
     altitude_deg,

@@ -19,7 +19,7 @@ from payloads.quality.mode import MeasurementMode
 from payloads.quality.payload import ImageQuality, QualityConfig
 from rapid.definitions.camera.store import load_camera
 from rapid.errors import PayloadError
-from tests.unit.payloads.focus.focus_images import add_donut, make_frame, with_noise
+from tests.support.focus.focus_images import add_donut, make_frame, with_noise
 
 pytestmark = pytest.mark.slow("renders and fits donuts")
 

@@ -17,7 +17,7 @@ from payloads.focus.optics import intrinsic_zernikes_m, z4_um_per_mm
 from payloads.focus.stamps import DonutFile, FittedDonut, from_fits, to_fits
 from payloads.focus.wavefront import NOLL_INDICES, DonutStamp, bin_stamp, fit_wavefront
 from rapid.base.runtime.line_process import request_once
-from tests.unit.payloads.focus.test_wavefront import N_FULL, render, rss_nm, simulate
+from tests.support.focus.wavefront import N_FULL, render, rss_nm, simulate
 
 ZERO_ZERNIKES = np.zeros(len(NOLL_INDICES))
 

@@ -13,8 +13,8 @@ from payloads.focus.wavefront import NOLL_INDICES, DonutStamp, bin_stamp, fit_wa
 from payloads.quality.mode import MeasurementMode, choose_mode
 from rapid.definitions.exposure.models import ImageType
 from replay.simulated.render import donut_template
+from tests.support.focus.focus_images import make_frame, with_noise
 from tests.support.traced_donuts import N_PIXELS, nominal_telescope, trace_donut, wavefront_um, with_mirror_figure
-from tests.unit.payloads.focus.focus_images import make_frame, with_noise
 
 pytestmark = pytest.mark.slow("traces rays through the telescope")
 

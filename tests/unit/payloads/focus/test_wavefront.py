@@ -9,7 +9,6 @@ import numpy as np
 import pytest
 
 from payloads.focus import optics
-from payloads.focus.donut_model import DonutModel, make_parameters
 from payloads.focus.optics import fwhm_per_um, intrinsic_zernikes_m, zernikes_to_fwhm
 from payloads.focus.stamps import from_fits
 from payloads.focus.wavefront import NOLL_INDICES, DonutStamp, bin_stamp, fit_wavefront
@@ -17,27 +16,8 @@ from payloads.focus.wavefront_payload import Wavefront, WavefrontConfig, wavefro
 from rapid.definitions.camera.geometry import detector_to_focal_plane, focal_plane_to_field_angle
 from rapid.definitions.camera.store import load_camera
 from rapid.errors import PayloadError
-from tests.unit.payloads.focus.focus_images import make_frame
-
-CORNER = np.deg2rad(1.125)
-N_FULL = 183
-
-
-def render(zernikes_m, *, defocus_mm, thx, thy, fwhm, flux=2e6, camera_mm=0.0):
-    """Return a noiseless full-resolution donut of the fit's own optics."""
-    place = {"defocus_mm": defocus_mm, "camera_mm": camera_mm, "thx_rad": thx, "thy_rad": thy}
-    model = DonutModel("LSSTCam", band="r", size_px=N_FULL, pixel_m=10e-6, **place)
-    return model.draw(make_parameters(flux, fwhm / 0.2, 1e6 * zernikes_m))
-
-
-def simulate(zernikes_m, rng, *, defocus_mm, fwhm, sky=1000.0):
-    light = render(zernikes_m, defocus_mm=defocus_mm, thx=CORNER, thy=CORNER, fwhm=fwhm, flux=4e6)
-    noisy = light + rng.normal(size=light.shape) * np.sqrt(np.maximum(light, 0) + sky)
-    return DonutStamp(bin_stamp(noisy, 2), 4 * sky, 20e-6, 0.4, defocus_mm, CORNER, CORNER)
-
-
-def rss_nm(fit, zernikes_m):
-    return 1e3 * float(np.sqrt(((fit.zernikes_um - 1e6 * zernikes_m) ** 2).sum()))
+from tests.support.focus.focus_images import make_frame
+from tests.support.focus.wavefront import N_FULL, render, rss_nm, simulate
 
 
 @pytest.mark.slow("fits of rendered donuts, with known truth")

@@ -11,7 +11,7 @@ from typer.testing import CliRunner
 from payloads.guider.kernels import find_star, measure_star
 from payloads.guider.payload import GuiderTrend, read_stamp_times
 from payloads.plugin import Frame
-from payloads.raw.guider import Stamp
+from payloads.raw.guider import GuiderStamp
 from rapid.cli import app
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.exposure.reader import read_info
@@ -162,7 +162,7 @@ def test_stamps_without_times_give_no_slopes():
     ids=["two clocks", "infinite", "missing"],
 )
 def test_invalid_stamp_times_give_none(times):
-    assert read_stamp_times([Stamp(np.zeros((2, 2), dtype=np.float32), time) for time in times]) is None
+    assert read_stamp_times([GuiderStamp(np.zeros((2, 2), dtype=np.float32), time) for time in times]) is None
 
 
 def test_an_absent_star_is_not_measured():

@@ -8,7 +8,7 @@ from payloads.isr.payload import Isr, IsrConfig
 from payloads.mask import BAD, SAT
 from payloads.verdict.features.amplifiers import find_amp_faults
 from rapid.definitions.exposure.models import ImageType
-from tests.unit.payloads.raw.amp_raws import detector, expose, make_raw_frame, raw_bytes
+from tests.support.pixels.amp_raws import detector, expose, make_raw_frame, raw_bytes
 
 SKY_E = 300.0
 

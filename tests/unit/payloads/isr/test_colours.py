@@ -19,3 +19,16 @@ def test_the_levels_are_those_of_the_resized_planes(shape):
         plane -= cv2.resize(level, (width, height))
     equalise_colour_levels(image)
     np.testing.assert_allclose(image, expected, atol=0.05)
+
+
+def test_an_empty_margin_stays_empty_and_a_sky_that_is_cut_off_at_zero_is_no_margin():
+    rng = np.random.default_rng(1)
+    image = rng.normal(np.tile([[900, 500], [500, 300]], (128, 128)), 20).astype(np.float32)
+    image[:, :40] = 0.0
+    equalise_colour_levels(image)
+    assert not image[:, :40].any()
+    assert image[:, 40:].all()
+
+    clipped = rng.normal(np.tile([[50, 0], [0, 0]], (128, 128)), 5).clip(0).astype(np.float32)
+    equalise_colour_levels(clipped)
+    assert clipped.all()

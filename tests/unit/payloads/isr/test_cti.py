@@ -7,7 +7,7 @@ from payloads.isr.cti import correct_serial_cti, cti_parameters
 from payloads.isr.inputs import make_amp_layout
 from rapid.definitions.camera.models import Box
 from rapid.errors import PayloadError
-from tests.unit.payloads.raw.amp_raws import detector
+from tests.support.pixels.amp_raws import detector
 
 
 def simulate_serial_transfer(row, cti, n_prescan):

@@ -8,7 +8,7 @@ from payloads.isr.payload import Isr, IsrConfig
 from payloads.mask import BAD
 from payloads.plugin import CalibPlane
 from rapid.definitions.exposure.models import ImageType
-from tests.unit.payloads.raw.amp_raws import DictCalibs, detector, expose, make_raw_frame, raw_bytes
+from tests.support.pixels.amp_raws import DictCalibs, detector, expose, make_raw_frame, raw_bytes
 
 EXCLUDED_AMPS = {"R22_S11": {"C10": "noisy (ann)"}}
 

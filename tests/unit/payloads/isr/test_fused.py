@@ -18,8 +18,8 @@ from payloads.raw.segments import UndecodedSegments
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.exposure.fits_header import scan
 from rapid.errors import CorruptRawError, PayloadError
-from tests.unit.payloads.isr.test_isr_steps_and_kernels import make_faulty_counts, make_inputs_with_all_corrections
-from tests.unit.payloads.raw.amp_raws import DictCalibs, detector, expose, make_raw_frame, raw_bytes
+from tests.support.pixels.amp_raws import DictCalibs, detector, expose, make_raw_frame, raw_bytes
+from tests.support.pixels.isr_steps_and_kernels import make_faulty_counts, make_inputs_with_all_corrections
 
 PLANES = ("image", "mask", "variance", "binned", "serial_levels", "overscan_noise", "parallel_levels", "flag_counts")
 

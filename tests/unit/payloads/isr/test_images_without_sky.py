@@ -10,7 +10,7 @@ from payloads.mask import BAD
 from payloads.plugin import CalibPlane
 from rapid.cli import app
 from rapid.definitions.exposure.reader import read_info
-from tests.unit.payloads.raw.amp_raws import make_raw_frame
+from tests.support.pixels.amp_raws import make_raw_frame
 
 HEADER = {"INSTRUME": "Small", "IMAGETYP": "LIGHT", "EXPTIME": 30.0, "DATE-OBS": "2026-11-21T03:00:00", "EGAIN": 1.0}
 NOISE_E = 80.0

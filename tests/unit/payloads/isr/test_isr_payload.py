@@ -13,7 +13,7 @@ from rapid.definitions.camera.store import load_camera
 from rapid.definitions.exposure.reader import read_info
 from rapid.errors import CorruptRawError, PayloadError
 from tests.support import paths
-from tests.unit.payloads.raw.amp_raws import DictCalibs, amp_pixels, detector, expose, make_raw_frame, raw_bytes
+from tests.support.pixels.amp_raws import DictCalibs, amp_pixels, detector, expose, make_raw_frame, raw_bytes
 
 SHARED_DATA = paths.SHARED / "data"
 

@@ -8,7 +8,7 @@ from payloads.isr.payload import Isr, IsrConfig
 from payloads.mask import CR, INTRP
 from payloads.plugin import CalibPlane
 from rapid.errors import PayloadError
-from tests.unit.payloads.raw.amp_raws import DictCalibs, detector, expose, make_raw_frame, raw_bytes
+from tests.support.pixels.amp_raws import DictCalibs, detector, expose, make_raw_frame, raw_bytes
 
 DETECTOR = detector()
 SIZE = (DETECTOR.height, DETECTOR.width)

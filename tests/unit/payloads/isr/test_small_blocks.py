@@ -16,8 +16,8 @@ from rapid.definitions.pipeline.store import load_pipeline
 from rapid.worker.run import PipelineRunner, RawInput
 from replay.simulated.night import NightSimulator
 from replay.simulated.plan import NightPlan
+from tests.support.pixels.amp_raws import DictCalibs, detector, expose, make_raw_frame, raw_bytes
 from tests.support.waiting import TIMEOUT_S
-from tests.unit.payloads.raw.amp_raws import DictCalibs, detector, expose, make_raw_frame, raw_bytes
 
 
 def make_frame_with_defects(det, *, dead=None, defects=None):

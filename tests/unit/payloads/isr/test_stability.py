@@ -5,7 +5,7 @@ import pytest
 
 from payloads.isr.payload import Isr, IsrConfig
 from payloads.isr.stability import correlate_levels, find_bias_shifts
-from tests.unit.payloads.raw.amp_raws import detector, expose, make_raw_frame, raw_bytes
+from tests.support.pixels.amp_raws import detector, expose, make_raw_frame, raw_bytes
 
 
 def make_noisy_levels(seed, n=2048, sigma=0.6):

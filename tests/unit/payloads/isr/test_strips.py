@@ -10,8 +10,8 @@ from payloads.row_strips import RowStrips
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.exposure.models import ImageType
 from rapid.worker.run import make_frame
+from tests.support.pixels.amp_raws import DictCalibs
 from tests.support.tall_raws import CAMERA, DETECTOR, make_raw
-from tests.unit.payloads.raw.amp_raws import DictCalibs
 
 
 def calibrate(raw, fraction, *, image_type=ImageType.SCIENCE):

@@ -7,7 +7,7 @@ import pytest
 
 from payloads.gaussian import SIGMA_TO_FWHM
 from payloads.quality.measure import measure_quality
-from tests.unit.payloads.quality.quality_images import make_field, make_sky
+from tests.support.quality.quality_images import make_field, make_sky
 
 SHAPE, SKY_E = (512, 512), 1000.0
 

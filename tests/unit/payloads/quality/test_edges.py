@@ -15,7 +15,7 @@ from payloads.quality.payload import ImageQuality, QualityConfig
 from payloads.quality.sky import detect_sources, measure_sky
 from rapid.definitions.exposure.models import ImageType
 from rapid.errors import PayloadError
-from tests.unit.payloads.quality.quality_images import make_field, make_frame, make_sky
+from tests.support.quality.quality_images import make_field, make_frame, make_sky
 
 SHAPE = (1100, 1060)
 EMPTY_SKY = make_sky(SHAPE)

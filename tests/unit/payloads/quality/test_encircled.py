@@ -7,7 +7,7 @@ import pytest
 
 from payloads.quality.encircled import EncircledEnergy, EncircledEnergyConfig, find_enclosing_radius, measure_growth
 from rapid.errors import PayloadError
-from tests.unit.payloads.quality.quality_images import make_frame
+from tests.support.quality.quality_images import make_frame
 
 SIZE = 71
 CENTRE = (35.2, 34.7)

@@ -5,8 +5,8 @@ import numpy as np
 import pytest
 
 from payloads.quality.payload import ImageQuality, QualityConfig
-from tests.unit.payloads.quality.quality_images import make_frame, make_sky
-from tests.unit.payloads.quality.test_morphology import add_stamp, donut, moffat
+from tests.support.quality.morphology import add_stamp, donut, moffat
+from tests.support.quality.quality_images import make_frame, make_sky
 
 SIDE_PX = 960
 RADIUS_PX = np.hypot(*np.mgrid[:SIDE_PX, :SIDE_PX] - SIDE_PX / 2)

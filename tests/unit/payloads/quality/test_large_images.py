@@ -13,7 +13,7 @@ def test_averaged_samples_give_an_equally_precise_background(shape, monkeypatch)
     image, not_sky = rng.normal(sky, 10.0).astype(np.float32), rng.random(shape) < 0.01
     image[not_sky] = 1e4
     usual = background_mesh.subtract_background(image, not_sky.view(np.uint8), cell=128, out=np.empty_like(image))
-    monkeypatch.setattr(background_mesh, "MIN_AVERAGED_IMAGE_BLOCKS", 0)
+    monkeypatch.setattr(background_mesh, "MIN_AVERAGED_CELLS", 0)
     averaged = background_mesh.subtract_background(image, not_sky.view(np.uint8), cell=128, out=np.empty_like(image))
     assert (usual.stride, averaged.stride) == (2, 4)
     errors = [

@@ -8,7 +8,7 @@ import pytest
 
 from payloads.quality.payload import ImageQuality, QualityConfig
 from replay.simulated.bleeds import spill_column
-from tests.unit.payloads.quality.quality_images import make_frame, make_sky
+from tests.support.quality.quality_images import make_frame, make_sky
 
 SIDE_PX = 1400
 FULL_WELL_E = 120_000.0

@@ -6,7 +6,7 @@ import pytest
 from payloads.mask import SAT
 from payloads.quality.measure import measure_quality
 from payloads.quality.star_stack import MAX_STARS, cut_out_stars
-from tests.unit.payloads.quality.test_morphology import (
+from tests.support.quality.morphology import (
     IMAGE_SIDE_PX,
     SCALE,
     X,
@@ -18,11 +18,10 @@ from tests.unit.payloads.quality.test_morphology import (
     measure,
     moffat,
 )
+from tests.support.quality.moved_telescope import FWHM_PX, PEAKS, make_line
 
-FWHM_PX = 3.5
 TIME = np.linspace(0.0, 1.0, 1000)
 DIAGONAL = np.exp(0.6j)
-PEAKS = np.geomspace(600, 8000, 16)
 
 
 def smear(path_px):
@@ -37,11 +36,6 @@ def scatter_stars(stamp, peaks, *, seed=4):
     for peak in peaks:
         add_stamp(light, stamp * peak / stamp.max(), *rng.uniform(10, IMAGE_SIDE_PX - 10, 2))
     return light
-
-
-def make_line(x, y, angle_deg, height):
-    across = ((X - x + 1j * (Y - y)) * np.exp(-1j * np.radians(angle_deg))).imag
-    return height * np.exp(-0.5 * (2.355 * across / FWHM_PX) ** 2)
 
 
 @pytest.mark.parametrize(

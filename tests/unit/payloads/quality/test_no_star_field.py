@@ -10,9 +10,9 @@ from payloads.raw.seams import find_seam, may_have_seam
 from rapid.cli.camera.new import infer_camera
 from rapid.definitions.exposure.dispersers import is_dispersed
 from rapid.definitions.exposure.header_values import HeaderValues
+from tests.support.quality.morphology import IMAGE_SIDE_PX, STARS, X, Y, draw_line, hot_pixels
+from tests.support.quality.quality_images import make_frame, make_sky
 from tests.support.small_cameras import write_small_camera
-from tests.unit.payloads.quality.quality_images import make_frame, make_sky
-from tests.unit.payloads.quality.test_morphology import IMAGE_SIDE_PX, STARS, X, Y, draw_line, hot_pixels
 
 TRACE = 3000 * np.exp(-0.5 * ((Y - 300 - 0.03 * X) / 4) ** 2 - 0.5 * ((X - 250) / 170) ** 2)
 BANDED = TRACE * np.exp(-0.5 * ((Y - 300 - 0.03 * X) / 2.3) ** 2) * (1 + 0.6 * np.cos(X / 10))

@@ -3,7 +3,7 @@
 import numpy as np
 import pytest
 
-from tests.unit.payloads.quality.test_morphology import (
+from tests.support.quality.morphology import (
     IMAGE_SIDE_PX,
     X,
     Y,

@@ -7,7 +7,7 @@ import numpy as np
 import pytest
 
 from payloads.quality import star_evidence
-from tests.unit.payloads.quality.test_star_evidence import HITS, draw_spot, measure_light, read_fwhm, scatter
+from tests.support.quality.star_evidence import HITS, draw_spot, measure_light, read_fwhm, scatter
 
 SOURCES = HITS | {
     "weak hits": lambda rng: rng.lognormal(7.3, 0.7) * draw_spot(rng, 1.4),

@@ -5,8 +5,8 @@ import numpy as np
 import pytest
 
 from payloads.quality.measure import measure_quality
-from payloads.quality.payload import ImageQuality, QualityConfig
-from tests.unit.payloads.quality.quality_images import add_stars, make_field, make_frame, make_sky
+from tests.support.quality.quality_images import add_stars, make_field, make_frame, make_sky
+from tests.support.quality.truth import compute_effective_area, run_quality
 
 PIXEL_SCALE_ARCSEC = 0.2
 PROFILES = [
@@ -14,13 +14,6 @@ PROFILES = [
     pytest.param(galsim.Gaussian(fwhm=4.0).shear(e1=0.1, e2=-0.05), id="elliptical, 0.8 arcsec"),
     pytest.param(galsim.Gaussian(fwhm=8.0).shear(e1=-0.02, e2=0.15), id="bad seeing, 1.6 arcsec"),
 ]
-
-
-def run_quality(image, **info_fields):
-    config = info_fields.pop("config", QualityConfig())
-    frame = make_frame(image, **info_fields)
-    ImageQuality(config).run(frame)
-    return frame
 
 
 @pytest.mark.parametrize("profile", PROFILES)
@@ -48,12 +41,6 @@ def test_the_direct_width_is_the_half_maximum_of_a_moffat_where_moments_are_wide
         2.3548 * moments.moments_sigma * PIXEL_SCALE_ARCSEC, rel=0.01
     )
     assert frame.metrics["psf_fwhm_arcsec"] > 1.05 * frame.metrics["psf_fwhm_direct_arcsec"]
-
-
-def compute_effective_area(profile) -> float:
-    """Return the PSF's area as ``ComputeExposureSummaryStatsTask`` of lsst/pipe_tasks defines it."""
-    kernel = profile.drawImage(nx=121, ny=121, scale=1.0, method="no_pixel").array
-    return float(kernel.sum() ** 2 / (kernel**2).sum())
 
 
 @pytest.mark.parametrize(

@@ -8,7 +8,7 @@ import numpy as np
 import pytest
 
 from payloads.astrometry.catalogue import write_catalogue
-from payloads.astrometry.matching import Pointing, pixels_to_field_angle, unproject
+from payloads.astrometry.projections import Pointing, pixels_to_field_angle, unproject
 from payloads.quality.calibrate import CALIBRATION_METRICS
 from payloads.quality.payload import ImageQuality, QualityConfig
 from payloads.quality.profile import StackedProfile
@@ -18,7 +18,7 @@ from payloads.quality.zero_point import (
     magnitude_limit,
 )
 from rapid.errors import ConfigurationError
-from tests.unit.payloads.quality.quality_images import make_field, make_frame, make_sky
+from tests.support.quality.quality_images import make_field, make_frame, make_sky
 
 POINTING = {"ra_deg": 60.0, "dec_deg": -30.0, "rotator_angle_deg": 12.0}
 EXPTIME_S = 30.0

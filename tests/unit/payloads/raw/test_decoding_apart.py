@@ -9,8 +9,8 @@ import pytest
 from astropy.io import fits
 
 from payloads.raw.apart import DecoderProcess
+from payloads.raw.pixels import decode_image, image_shape
 from payloads.raw.rice_hdu import padded_file_buffer
-from payloads.raw.segments import decode_image, image_shape
 from rapid.definitions.exposure.fits_header import scan
 from rapid.errors import CorruptRawError
 from tests.support.waiting import TIMEOUT_S
@@ -82,17 +82,17 @@ def test_a_crashed_decoder_is_restarted_and_a_slow_one_is_killed():
     decoder = DecoderProcess()
     intact = make_compressed_fits("GZIP_1")
     try:
-        np.testing.assert_array_equal(decoder.decode(intact), IMAGE)
+        np.testing.assert_array_equal(decoder.decode(intact), [IMAGE])
         assert decoder._process is not None
         decoder._process.kill()
         decoder._process.wait(TIMEOUT_S)
-        np.testing.assert_array_equal(decoder.decode(intact), IMAGE)
+        np.testing.assert_array_equal(decoder.decode(intact), [IMAGE])
         os.kill(decoder._process.pid, signal.SIGSTOP)
         with pytest.raises(CorruptRawError, match=r"not decoded within 0\.2 s"):
             decoder.decode(intact, timeout_s=0.2)
         with pytest.raises(CorruptRawError):
             decoder.decode(b"no file at all")
-        np.testing.assert_array_equal(decoder.decode(intact), IMAGE)
+        np.testing.assert_array_equal(decoder.decode(intact), [IMAGE])
     finally:
         decoder.close()
     decoder.close()

@@ -10,7 +10,7 @@ from rapid.definitions.exposure.fits_header import scan
 from rapid.definitions.exposure.reader import read_info
 from rapid.errors import CorruptRawError, RawError
 from tests.support import paths
-from tests.unit.payloads.raw.amp_raws import detector, expose, raw_bytes
+from tests.support.pixels.amp_raws import detector, expose, raw_bytes
 
 SHARED_DATA = paths.SHARED / "data"
 DETECTOR = detector()

@@ -4,14 +4,13 @@ import numpy as np
 import pytest
 from pydantic import ValidationError
 
-from payloads.plugin import Frame
 from payloads.spectrum.kernels import assign_wavelengths, extract_spectrum, find_zero_order
 from payloads.spectrum.payload import SpectrumQuickLook
 from payloads.spectrum.trace import find_trace
 from rapid.definitions.camera.store import load_camera
-from rapid.definitions.exposure.models import ExposureInfo, ImageType
 from rapid.definitions.pipeline.store import choose_pipeline, default_pipeline_registry
 from rapid.errors import PayloadError
+from tests.support.quality.spectrum import make_frame
 
 NY, NX, SIGMA = 800, 300, 2.5
 
@@ -60,17 +59,6 @@ def test_the_zeroth_order_is_not_taken_for_the_spectrum():
 )
 def test_an_image_without_a_spectrum_has_no_trace(image):
     assert find_trace(image) is None
-
-
-def make_frame(image) -> Frame:
-    camera = load_camera("LATISS")
-    detector = camera.detectors[0]
-    info = ExposureInfo(
-        camera="LATISS", exposure_id=2026112000001, obs_id="AT_O_20261120_000001", controller="O", day_obs=20261120,
-        seq_num=1, detector=detector.id, detector_name=detector.name, image_type=ImageType.SCIENCE,
-        physical_filter="empty_1~holo4_003",
-    )  # fmt: skip
-    return Frame(raw=None, info=info, header={}, camera=camera, detector=detector, image=image)
 
 
 @pytest.mark.parametrize("axis", ["y", "x"])

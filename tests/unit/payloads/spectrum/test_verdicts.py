@@ -9,7 +9,7 @@ from payloads.focal_plane.statistics import focal_plane_metrics
 from payloads.mask import SAT
 from payloads.spectrum.payload import SpectrumQuickLook
 from payloads.verdict.baselines import ExposureHistory
-from payloads.verdict.features.inputs import DetectorRow, ReferenceExposure
+from payloads.verdict.features.inputs import PlainDetector, ReferenceExposure
 from payloads.verdict.features.models import MAX_SATURATED_ROWS
 from payloads.verdict.judge import choose_judge, judge_features
 from payloads.verdict.requirements import load_requirements
@@ -20,8 +20,8 @@ from rapid.definitions.camera.store import load_camera
 from rapid.stores.results.models import DetectorState, DetectorStatus
 from replay.simulated.bleeds import spill_column
 from replay.simulated.standard_star import add_spectra, make_psf
+from tests.support.quality.spectrum import make_frame
 from tests.support.records import make_summary
-from tests.unit.payloads.spectrum.test_spectrum import make_frame
 
 CAMERA = load_camera("LATISS")
 FULL_WELL_E = 132_000
@@ -61,7 +61,7 @@ def extract(seq_num, metrics, earlier=(), target="HD 1", *, image_type="science"
     summary = make_summary(seq_num).model_copy(update=fields)
     references = [ReferenceExposure(features, (), {}) for features in earlier]
     judge = choose_judge(summary, CAMERA)
-    return judge.extract(summary, CAMERA, [DetectorRow(0, metrics)], load_requirements(), references=references)
+    return judge.extract(summary, CAMERA, [PlainDetector(0, metrics)], load_requirements(), references=references)
 
 
 @cache

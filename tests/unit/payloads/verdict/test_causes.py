@@ -16,7 +16,7 @@ MESSAGES = {f"{kind}.{variant}": message for kind in CauseKind for variant, mess
 
 
 def test_every_cause_of_a_sky_exposure_has_a_function():
-    assert set(CauseKind) - set(RULES) == {CauseKind.CALIBRATION, CauseKind.SITE_LIMIT, CauseKind.OTHER}
+    assert set(CauseKind) - set(RULES) == {CauseKind.CALIBRATION, CauseKind.SITE_LIMIT}
 
 
 @pytest.mark.parametrize("kind", CauseKind)

@@ -2,7 +2,7 @@
 
 import pytest
 
-from tests.unit.payloads.verdict.lsstcam_rows import CAMERA, SCIENCE, judge_after, make_rows
+from tests.support.verdict.lsstcam_rows import CAMERA, SCIENCE, judge_after, make_rows
 
 RAFT = [detector for detector in SCIENCE if CAMERA.by_id[detector].raft == "R22"]
 

@@ -10,16 +10,17 @@ from typer.testing import CliRunner
 from payloads.verdict.baselines import ExposureHistory, summarise_night
 from payloads.verdict.features.models import Units
 from payloads.verdict.judge import judge_features
-from payloads.verdict.peers import Night
+from payloads.verdict.peers import NightTable
 from rapid.cli import app
 from rapid.judging.verdicts import judge_stored_night, judge_summary
 from rapid.stores.exclusions.bad_exposures import BadExposureStore
 from rapid.stores.results import features as stored
+from rapid.stores.results import night_sample
 from rapid.stores.results.store import open_results
 from tests.support.features import make_features
 from tests.support.records import make_summary
 from tests.support.settling import settle
-from tests.unit.payloads.verdict.test_reference import make_summary_and_result
+from tests.support.verdict.reference import make_summary_and_result
 
 
 @pytest.fixture
@@ -67,8 +68,8 @@ def test_the_history_has_the_records_and_the_baselines_of_their_nights(results):
 
 
 def test_a_long_night_is_sampled_from_its_beginning_to_its_end(results, monkeypatch):
-    monkeypatch.setattr(stored, "N_NEWEST", 4)
-    monkeypatch.setattr(stored, "N_SAMPLED", 4)
+    monkeypatch.setattr(night_sample, "N_NEWEST", 4)
+    monkeypatch.setattr(night_sample, "N_SAMPLED", 4)
     store = stored.FeatureStore(results.engine)
     summary = store_features(store, map(make_features, range(37)))
     numbers = [record.exposure_id % 100_000 for record in store.tonight(summary)]
@@ -169,5 +170,5 @@ def test_the_features_of_an_older_summary_do_not_replace_newer_ones(results):
 def test_earlier_nights_are_converted_to_new_units_once_and_not_for_each_verdict():
     first, second = (make_features(number) for number in range(2))
     earlier = summarise_night([first], first.setup.configuration).model_copy(update={"units": Units(pixel_arcsec=7.0)})
-    nights = [Night(record, ExposureHistory(nights=[earlier])).earlier_nights[0] for record in (first, second)]
+    nights = [NightTable(record, ExposureHistory(nights=[earlier])).earlier_nights[0] for record in (first, second)]
     assert nights[0] is nights[1] is not earlier

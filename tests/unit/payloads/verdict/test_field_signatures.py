@@ -4,7 +4,7 @@ import pytest
 
 from tests.support.features import judge_last, make_features, reported
 from tests.support.judged_series import judge_records
-from tests.unit.payloads.verdict.series import (
+from tests.support.verdict.series import (
     CALIBRATED,
     load_site_requirements,
     make_steady_series,

@@ -12,21 +12,9 @@ from rapid.judging.verdicts import judge_summary
 from rapid.stores.products.store import open_products
 from rapid.stores.results.models import DetectorState, DetectorStatus
 from rapid.stores.results.store import open_results
-from tests.support.records import make_result, make_summary
+from tests.support.records import make_result
 from tests.support.settling import settle
-
-SCIENCE = sorted(load_camera("LSSTCam").science_ids)[::8]
-SHAPE = {
-    "psf_kurtosis": 2.13,
-    "psf_coma1": 0.0,
-    "psf_coma2": 0.0,
-    "n_psf_stars": 150,
-    "psf_e": 0.01,
-    "psf_e1": 0.01,
-    "psf_e2": 0.0,
-}
-SEQ_NUM = 12
-INFO = {"band": "r", "physical_filter": "r_57", "airmass": 1.0, "exposure_time_s": 30.0}
+from tests.support.verdict.judge import SCIENCE, SEQ_NUM, SHAPE, store_exposure
 
 
 @pytest.fixture
@@ -34,22 +22,6 @@ def results(tmp_path):
     store = open_results(str(tmp_path / "results.sqlite"))
     yield store
     store.close()
-
-
-def store_exposure(results, *, fwhm=0.9, pipeline="quicklook", **metrics):
-    """Store an exposure of round stars of one width; return its summary, not yet judged, and its detectors' results."""
-    numbers = SHAPE | {"psf_fwhm_arcsec": fwhm, "sky_level_e": 1000.0} | metrics
-    rows = [make_result(SEQ_NUM, detector, metrics=dict(numbers)) for detector in SCIENCE]
-    summary = make_summary(SEQ_NUM, pipeline=pipeline)
-    summary = summary.model_copy(
-        update={
-            "metrics": {f"{name}_median": value for name, value in numbers.items()},
-            "info": dict(INFO),
-            "control": {},
-            "detectors": {number: DetectorStatus(state=DetectorState.FINISHED) for number in SCIENCE},
-        }
-    )
-    return summary, rows
 
 
 def test_a_summary_is_stored_with_its_verdict(results):
@@ -99,7 +71,7 @@ def test_what_nobody_foresaw_leaves_the_verdict_open(results, monkeypatch):
     def fail(*_args, **_facts):
         raise ZeroDivisionError("a number nobody foresaw")
 
-    monkeypatch.setattr("rapid.judging.series.judge_features", fail)
+    monkeypatch.setattr("rapid.judging.series.assess_features", fail)
     with capture_logs() as logs:
         add_verdict(summary, results, rows)
     assert any(entry.get("exc_info") for entry in logs)

@@ -5,10 +5,10 @@ from types import SimpleNamespace
 import pytest
 
 from payloads.verdict.features.detectors import measure_electronics
-from payloads.verdict.features.inputs import DetectorRow
+from payloads.verdict.features.inputs import PlainDetector
 from payloads.verdict.features.soundness import find_sound_parts
 from rapid.definitions.camera.store import load_camera
-from rapid.definitions.exposure.skipped_detectors import detectors_not_read_out
+from rapid.definitions.exposure.expected_detectors import detectors_not_read_out
 
 CAMERA = load_camera("LSSTCam")
 DEAD_CCD = CAMERA.by_name["R30_S12"].id
@@ -41,7 +41,7 @@ def test_only_a_newly_dead_amplifier_is_reported_but_both_explain_an_empty_area(
     detector = CAMERA.by_name["R03_S11"]
     amps = {amp.name: {"read_noise_electron": 6.0, "image_median_electron": 1000.0} for amp in detector.amps}
     amps |= {name: {"read_noise_electron": 0.3, "image_median_electron": 0.0} for name in ("C00", "C05")}
-    rows = [DetectorRow(detector.id, {}, amps)]
+    rows = [PlainDetector(detector.id, {}, amps)]
     electronics = measure({}, rows)
     assert electronics.dead == ("R03_S11 C05",)
     assert find_sound_parts(rows, CAMERA, electronics, ()).faulty_areas[detector.id].sum() >= 4

@@ -9,7 +9,7 @@ from rapid.gather.decide import is_waiting_for_raws
 from rapid.gather.verdict import add_verdict
 from rapid.stores.results.models import DetectorStatus, GatherReason
 from rapid.stores.results.store import open_results
-from tests.unit.payloads.verdict.test_judge import SCIENCE, store_exposure
+from tests.support.verdict.judge import SCIENCE, store_exposure
 
 N_ABSENT = 10
 

@@ -14,7 +14,7 @@ from payloads.verdict.judge import judge_features
 from payloads.verdict.requirements import load_requirements
 from tests.support.features import make_features
 from tests.support.judged_series import StoredSeries, judge_records
-from tests.unit.payloads.verdict.series import load_site_requirements
+from tests.support.verdict.series import load_site_requirements
 
 SKY_E, READ_VARIANCE, N_STARS = 900.0, 100.0, 150
 

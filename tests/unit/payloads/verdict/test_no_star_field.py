@@ -3,7 +3,7 @@
 import pytest
 
 from tests.support.features import judge_last, make_features, reported
-from tests.unit.payloads.verdict.series import RING_FEATURES, TRAIL_FEATURES, make_single_source, make_steady_series
+from tests.support.verdict.series import RING_FEATURES, TRAIL_FEATURES, make_single_source, make_steady_series
 
 SMEAR = {"displaced_fraction": 0.35, "displaced_distance_arcsec": 30.0}
 SCENERY = {"extended_fraction": 0.5}

@@ -5,7 +5,7 @@ import contextlib
 import numpy as np
 import pytest
 
-from payloads.verdict.features.inputs import DetectorRow, read_gain
+from payloads.verdict.features.inputs import PlainDetector, read_gain
 from payloads.verdict.features.units import find_factors, find_present_units, with_gain_of_camera
 from payloads.verdict.judge import NO_PIXEL_SCALE
 from rapid.definitions.camera.store import load_camera
@@ -66,7 +66,7 @@ def test_only_a_corrected_gain_converts_charges_whichever_ccds_were_processed(de
     camera = load_camera("LSSTCam")
     gains = {number: {amp.name: amp.gain / correction for amp in camera.by_id[number].amps} for number in detectors}
     rows = [
-        DetectorRow(number, {}, {name: {"gain_electron_per_adu": gain} for name, gain in amps.items()})
+        PlainDetector(number, {}, {name: {"gain_electron_per_adu": gain} for name, gain in amps.items()})
         for number, amps in gains.items()
     ]
     new = make_features(0, setup={"gain": read_gain(rows, camera), "is_gain_of_camera": True})

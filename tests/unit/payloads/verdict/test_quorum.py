@@ -5,30 +5,19 @@ import pytest
 
 from payloads.focal_plane.statistics import focal_plane_metrics
 from payloads.quality.area_grid import N_AREAS
-from payloads.verdict.features.inputs import DetectorRow
+from payloads.verdict.features.inputs import PlainDetector
 from payloads.verdict.grades import Judgement
 from payloads.verdict.judge import judge
-from rapid.definitions.camera.store import load_camera
 from rapid.stores.results.models import DetectorState, DetectorStatus
 from tests.support.records import make_summary
+from tests.support.verdict.quorum import CAMERA, FLUXES, ORDINARY, SCIENCE, SHAPES, SKY, STARS
 
-CAMERA = load_camera("LSSTCam")
-SCIENCE = sorted(CAMERA.science_ids)
-STARS = {
-    "psf_fwhm_arcsec": 0.9, "psf_kurtosis": 2.13, "psf_e": 0.01, "psf_e1": 0.01, "psf_e2": 0.0, "psf_coma1": 0.0,
-    "psf_coma2": 0.0, "psf_trefoil1": 0.0, "psf_trefoil2": 0.0, "psf_e1_scatter": 0.02, "n_psf_stars": 150,
-    "n_stars": 400, "n_star_like": 900, "n_sources": 1000,
-}  # fmt: skip
-SKY = {"sky_level_e": 1000.0, "sky_noise_e": 33.0, "n_saturated_px": 100}
-SHAPES = {"ring_fraction": 0.0, "trail_fraction": 0.0, "double_part": 0.0, "displaced_flux_fraction": 0.0}
-FLUXES = {"transparency": 1.0, "n_catalogue_stars": 100, "n_astrometry_stars": 80}
 TRAILS = {"trail_fraction": 1.0, "trail_length_arcsec": 12.0, "trail_angle_deg": 90.0, "source_axis_ratio": 6.0}
 RINGS = {"ring_fraction": 1.0, "ring_diameter_px": 40.0, "n_rings": 20}
 OTHERS = {
     "double_distance_arcsec": 5.0, "displaced_flux_distance_arcsec": 9.0, "pointing_offset_ra_arcsec": 4000.0,
     "pointing_offset_dec_arcsec": 4000.0, "seam_row_px": 100, "sky_crowding": 30.0, "stars_may_be_hits": 1,
 }  # fmt: skip
-ORDINARY = STARS | SKY | SHAPES | FLUXES
 EXPOSURES = {
     "good": ORDINARY,
     "no shapes or fluxes": STARS | SKY,
@@ -60,7 +49,7 @@ def draw_arbitrary_row(detector, rng):
         metrics[name] = rng.choice([value, 0.0, None], p=[0.75, 0.05, 0.2])
     scales = {"sky_e": 1e4, "usable": 1.0, "fwhm_arcsec": 9.0, "light": 3.0}
     areas = {name: rng.uniform(0, scale, N_AREAS).tolist() for name, scale in scales.items() if rng.random() < 0.5}
-    return DetectorRow(detector, metrics, areas=areas)
+    return PlainDetector(detector, metrics, areas=areas)
 
 
 @pytest.mark.slow("judges 189 CCDs four times")
@@ -68,7 +57,7 @@ def draw_arbitrary_row(detector, rng):
 @pytest.mark.parametrize("seed", range(2))
 def test_any_two_ccds_change_neither_the_grade_nor_the_advice(exposure, seed):
     rng = np.random.default_rng([seed, *exposure.encode()])
-    rows = [DetectorRow(detector, dict(EXPOSURES[exposure])) for detector in SCIENCE]
+    rows = [PlainDetector(detector, dict(EXPOSURES[exposure])) for detector in SCIENCE]
     for group in (SHAPES, FLUXES, STARS.keys() - {"n_psf_stars"}, SKY):
         for index in np.flatnonzero(rng.random(len(rows)) < rng.choice([0.0, 0.3, 0.9, 1.0])):
             rows[index].metrics |= dict.fromkeys(group)
@@ -87,7 +76,7 @@ def test_any_two_ccds_change_neither_the_grade_nor_the_advice(exposure, seed):
 @pytest.mark.parametrize("n_results", [1, 2, 3, 189])
 @pytest.mark.parametrize("symptom", [TRAILS, RINGS], ids=["trails", "rings"])
 def test_what_one_ccd_shows_is_a_note_on_it(symptom, n_results):
-    rows = [DetectorRow(detector, STARS | SKY) for detector in SCIENCE[:n_results]]
+    rows = [PlainDetector(detector, STARS | SKY) for detector in SCIENCE[:n_results]]
     rows[0].metrics |= symptom
     verdict = judge_rows(rows)
     assert (verdict.judgement, verdict.advice) == (Judgement.GOOD, "")
@@ -96,7 +85,7 @@ def test_what_one_ccd_shows_is_a_note_on_it(symptom, n_results):
 
 @pytest.mark.parametrize("symptom", [TRAILS, RINGS], ids=["trails", "rings"])
 def test_ccds_without_stars_do_not_outvote_a_symptom(symptom):
-    rows = [DetectorRow(detector, SKY | {"n_psf_stars": 0, "n_sources": 50}) for detector in SCIENCE]
+    rows = [PlainDetector(detector, SKY | {"n_psf_stars": 0, "n_sources": 50}) for detector in SCIENCE]
     for row in rows[::5]:
         row.metrics |= symptom
     assert judge_rows(rows).causes[0].kind.value == ("tracking" if symptom is TRAILS else "focus")
@@ -104,7 +93,7 @@ def test_ccds_without_stars_do_not_outvote_a_symptom(symptom):
 
 def test_a_heavy_hit_or_two_on_each_ccd_do_not_disprove_a_closed_dome():
     def judge_closed(n_stars):
-        rows = [DetectorRow(detector, STARS | SKY | {"n_psf_stars": n_stars}, {}, {}) for detector in SCIENCE]
+        rows = [PlainDetector(detector, STARS | SKY | {"n_psf_stars": n_stars}, {}, {}) for detector in SCIENCE]
         return judge_rows(rows, can_see_sky=False)
 
     assert "a test in a closed dome" in judge_closed(2).reason

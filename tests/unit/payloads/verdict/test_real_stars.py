@@ -4,30 +4,12 @@ import numpy as np
 import pytest
 from scipy.signal import fftconvolve
 
-from payloads.focal_plane.statistics import focal_plane_metrics
-from payloads.quality.payload import ImageQuality, QualityConfig
-from payloads.verdict.judge import judge
-from rapid.definitions.camera.store import load_camera
-from rapid.stores.results.models import DetectorState, DetectorStatus
 from tests.support.features import reported
 from tests.support.real_stars import needs_real_stars, paste_stars, read_ccds
-from tests.support.records import make_result, make_summary
-from tests.unit.payloads.quality.quality_images import make_frame, make_sky
+from tests.support.verdict.real_stars import judge_alone
 
 pytestmark = [needs_real_stars, pytest.mark.slow("measures many images")]
 TIME = np.linspace(0.0, 1.0, 2000)
-
-
-def judge_alone(light, detector):
-    frame = make_frame(make_sky(light.shape, level=1000.0, stars=light), detector=detector, band="r")
-    ImageQuality(QualityConfig()).run(frame)
-    summary = make_summary(
-        metrics=focal_plane_metrics({detector: frame.metrics}),
-        info={"band": "r", "airmass": 1.15, "exposure_time_s": 30.0},
-        detectors={detector: DetectorStatus(state=DetectorState.FINISHED)},
-    )
-    rows = [make_result(detector=detector, metrics=frame.metrics, areas=frame.areas)]
-    return judge(summary, load_camera("LSSTCam"), rows)
 
 
 def test_no_rejected_ccd_is_good_and_most_are_out_of_focus():

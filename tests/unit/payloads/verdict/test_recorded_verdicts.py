@@ -23,7 +23,7 @@ from rapid.cli import app
 from rapid.stores.results.store import open_results
 from tests.support.judged_series import judge_series
 from tests.support.paths import ROOT, SHARED
-from tests.unit.payloads.verdict.test_separating_evidence import SERIES
+from tests.support.verdict.separating_evidence import SERIES
 
 FOLDER = ROOT / "tests" / "data" / "recorded_verdicts"
 GROUPS = ("real_frames", "injected_faults", "mosaics", "made_up", "spectra")
@@ -112,6 +112,8 @@ def test_every_message_is_recorded_unless_its_cause_has_a_test_file():
     messages -= {message for message in messages if message[1].endswith(REPEATED_SUFFIX)}  # See test_recurrence.py.
     messages -= {("motion", "in_focus"), ("calibration", "electronics")}  # See test_recurrence.py.
     messages -= {("deliberate_defocus", "sweep_short")}  # See test_unfinished_sweep.py.
+    messages -= {("unnamed_filter", "steady")}  # See test_sky_and_measurement.py.
+    messages -= {("aberrations", "uneven")}  # See test_tilted_plane.py.
     messages -= {("focus", "focuser")}  # See test_focuser.py.
     messages -= {tuple(name.split(".")) for name in SERIES}
     assert messages - {(cause["kind"], cause["variant"]) for cause in causes} == set()

@@ -9,8 +9,8 @@ from payloads.verdict.calibrations import judge_verification
 from payloads.verdict.causes import CauseKind
 from payloads.verdict.recurrence import decide_conditional_actions
 from tests.support.features import judge_last, make_features, reported
+from tests.support.focus.focuser import BEST, SEEING, Telescope
 from tests.support.judged_series import judge_records, judge_series
-from tests.unit.payloads.focus.test_focuser import BEST, SEEING, Telescope
 
 TEMPLATES = [message.action for kind in CauseKind for message in kind.spec.messages.values() if message.action]
 DOUBLED = {"sources": {"double_fraction": 0.9, "double_distance_arcsec": 12.0}}

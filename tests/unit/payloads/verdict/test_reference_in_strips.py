@@ -3,7 +3,7 @@
 import numpy as np
 import pytest
 
-from payloads.verdict.features.inputs import DetectorRow, ReferenceExposure
+from payloads.verdict.features.inputs import PlainDetector, ReferenceExposure
 from payloads.verdict.features.reference import StarComparison
 from rapid.definitions.camera.store import load_camera
 from tests.support.features import make_features
@@ -21,9 +21,9 @@ def list_stars(seed, *, has_strips):
     areas = {name: values[seen].tolist() for name, values in columns.items()}
     areas["star_range_mag"] = [None, mag[seen[-1]]]
     if not has_strips:
-        return DetectorRow(94, {"n_psf_stars": 200}, areas=areas)
+        return PlainDetector(94, {"n_psf_stars": 200}, areas=areas)
     strips = [row for first in range(0, 4000, 500) for row in (first - 10, first + 72)]
-    return DetectorRow(94, {"n_psf_stars": 50, "measured_fraction": 0.25}, areas=areas | {"measured_rows": strips})
+    return PlainDetector(94, {"n_psf_stars": 50, "measured_fraction": 0.25}, areas=areas | {"measured_rows": strips})
 
 
 @pytest.mark.parametrize("has_strips", [False, True], ids=["shedding ends", "shedding begins"])

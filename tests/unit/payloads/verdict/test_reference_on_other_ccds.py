@@ -13,7 +13,7 @@ from rapid.definitions.camera.store import load_camera
 from rapid.judging.verdicts import judge_summary
 from rapid.stores.results.store import open_results
 from tests.support.records import make_result, make_summary
-from tests.unit.payloads.verdict.test_reference import make_summary_and_result
+from tests.support.verdict.reference import make_summary_and_result
 
 CAMERA = load_camera("LSSTCam")
 ALL = sorted(CAMERA.science_ids)

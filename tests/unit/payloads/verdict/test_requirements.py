@@ -81,7 +81,11 @@ def test_only_the_cameras_of_rubin_have_a_packaged_limit_on_the_fwhm():
 @pytest.mark.parametrize(
     ("entry", "named"),
     [
-        pytest.param("{require: beauty, limit: 1, reason: r, source: s}", "beauty is none of fwhm,", id="unknown"),
+        pytest.param(
+            "{require: beauty, limit: 1, reason: r, source: s}",
+            "no quantity or metric beauty; the nearest are",
+            id="unknown",
+        ),
         pytest.param("{require: sky, limit: 0, reason: r, source: s}", "requirements.0.limit", id="zero"),
         pytest.param(
             "{require: usable, limit: 95, reason: r, source: s}",

@@ -9,7 +9,7 @@ import pytest
 from payloads.verdict.judge import judge_features
 from tests.support.features import judge_last, make_features, reported
 from tests.support.judged_series import StoredSeries, judge_records
-from tests.unit.payloads.verdict.series import (
+from tests.support.verdict.series import (
     RING_FEATURES,
     TRAIL_FEATURES,
     load_site_requirements,

@@ -4,12 +4,13 @@ import pytest
 
 from payloads.verdict.causes import CauseKind
 from payloads.verdict.grades import Judgement
-from payloads.verdict.requirements import load_requirements
+from payloads.verdict.requirements import load_requirements, read_request_entries
 from payloads.verdict.verdict import Verdict
 from rapid.display.explanations import explain
 from rapid.display.headline import make_verdict_headline
 from rapid.errors import ConfigurationError
 from tests.support.simple_verdicts import judge_metrics
+from tests.support.site_metrics import describe_metrics
 
 FROST = "{require: frost_e, limit: 10, bad_limit: 20, title: Frost on the window, action: Turn on the heater}"
 TOO_WARM = "{require: window_c, limit: -5, bad_limit: 0, title: Warm window}"
@@ -17,7 +18,9 @@ TOO_COLD = "{require: window_c, limit: -20, bad_limit: -30, title: Cold window}"
 
 
 @pytest.fixture
-def load(tmp_path):
+def load(tmp_path, monkeypatch):
+    describe_metrics(tmp_path / "metrics", monkeypatch, "frost_e", "window_c", "n_ghosts", "pressure")
+
     def load_entries(*entries):
         path = tmp_path / "requirements.yaml"
         path.write_text(f"requirements: [{', '.join(entries)}]")
@@ -121,6 +124,12 @@ def test_a_worse_fault_of_ours_leads(load):
     [
         ("{require: sky_levle_e, limit: 1, bad_limit: 2}", "did you mean sky_level_e?"),
         ("{require: elipticity, limit: 0.1, bad_limit: 0.2}", "did you mean ellipticity?"),
+        ("{require: seeing, limit: 1, bad_limit: 2}", "no quantity or metric seeing; the nearest are seeing_arcsec"),
+        ("{require: hfr, limit: 1, bad_limit: 2}", "The graded quantities are fwhm"),
+        ("{require: eccentricity, limit: null}", "the nearest are ellipticity"),
+        ("{require: fwhm., limit: 1, bad_limit: 2}", "the nearest are fwhm"),
+        ("{require: glow_e_max, limit: 1, bad_limit: 2}", "describe it in a file of RAPID_METRICS_PATH"),
+        ("{require: pointing_note, limit: 1, bad_limit: 2}", "is a text"),
         ("{require: Sky, limit: 1, bad_limit: 2}", "did you mean sky?"),
         ("{require: image quality, limit: 1, bad_limit: 2}", "did you mean image_quality?"),
         ("{require: 'psf_*', limit: 1, bad_limit: 2}", "must be the name of a quantity or a metric"),
@@ -146,3 +155,10 @@ def test_the_new_keys_change_no_checksum_of_a_site_without_them(load):
         '"reason":"The site has set this limit.","source":"requirements.yaml",'
         '"cameras":[],"bands":[],"image_types":[],"programs":[],"targets":[]}'
     )
+
+
+def test_only_a_new_request_must_name_a_described_metric():
+    entries = [{"require": "frost_e", "limit": 1, "bad_limit": 2}]
+    assert read_request_entries(entries)[0].require == "frost_e"
+    with pytest.raises(ValueError, match="no quantity or metric frost_e"):
+        read_request_entries(entries, is_new=True)

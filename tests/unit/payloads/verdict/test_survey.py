@@ -7,7 +7,7 @@ import pytest
 
 from payloads.verdict.contributions import AuxiliaryMeasurements
 from payloads.verdict.features.blur_budget import split_elongation
-from payloads.verdict.features.inputs import DetectorRow
+from payloads.verdict.features.inputs import PlainDetector
 from payloads.verdict.features.models import Features, TelescopeState
 from payloads.verdict.features.rotation import measure_arcs
 from rapid.definitions.camera.store import load_camera
@@ -121,7 +121,7 @@ def make_rows(extra_moments):
         )
         fwhm = 2.355 * (along * across) ** 0.25
         rows.append(
-            DetectorRow(detector.id, {"psf_fwhm_arcsec": fwhm, "psf_e1": shape.real, "psf_e2": shape.imag}, {}, {})
+            PlainDetector(detector.id, {"psf_fwhm_arcsec": fwhm, "psf_e1": shape.real, "psf_e2": shape.imag}, {}, {})
         )
     return rows
 

@@ -10,7 +10,7 @@ from scipy import ndimage
 from tests.support.ccd_faults import CAMERA_CAUSES, CHANGES, Field, write_night
 from tests.support.environment import make_clean_environment
 from tests.support.fork_server import run_rapid
-from tests.unit.payloads.verdict.lsstcam_rows import SCIENCE, judge_after, make_rows
+from tests.support.verdict.lsstcam_rows import SCIENCE, judge_after, make_rows
 
 UNMATCHED = {"n_astrometry_stars": 0, "transparency": None} | dict.fromkeys(
     ("pointing_offset_ra_arcsec", "pointing_offset_dec_arcsec")

@@ -8,7 +8,15 @@ from payloads.verdict.calibrations import judge_verification
 from payloads.verification.explanations import explain_test
 from payloads.verification.exposure_report import report_exposure
 from payloads.verification.measures import known_tests
-from payloads.verification.models import Interval, Limits, Measurement, Outcome, Scope, Subject, Verification
+from payloads.verification.models import (
+    Interval,
+    Limits,
+    Outcome,
+    Subject,
+    Verification,
+    VerificationScope,
+    VerificationValue,
+)
 from payloads.verification.thresholds import load_thresholds
 from rapid.definitions.camera.purposes import Purpose
 from rapid.definitions.camera.store import load_camera
@@ -17,7 +25,7 @@ LIMITS = Limits(warn=Interval(low=-0.05, high=0.05), error=Interval(low=-0.2, hi
 
 
 def make_verification(test: str, outcome: Outcome, *values: float | None) -> Verification:
-    amps = {f"C0{n}": {test: Measurement(value=value, outcome=outcome)} for n, value in enumerate(values)}
+    amps = {f"C0{n}": {test: VerificationValue(value=value, outcome=outcome)} for n, value in enumerate(values)}
     return Verification(
         camera="LSSTCam", kind="bias", subject=Subject.EXPOSURE, exposure=2026112000001, detector=94,
         detector_name="R22_S11", outcome=outcome, amps=amps, limits={test: LIMITS},
@@ -65,7 +73,7 @@ def test_a_test_exposure_gets_no_grade_but_says_what_it_has_failed():
 
 @pytest.mark.parametrize("kind", ["bias", "dark", "flat"])
 def test_every_test_of_a_calibration_exposure_has_its_own_explanation(kind):
-    for test in set().union(*(known_tests(kind, scope) for scope in Scope)):
+    for test in set().union(*(known_tests(kind, scope) for scope in VerificationScope)):
         (result,) = make_verification(test, Outcome.FAIL, 0.5).results()
         finding, action = explain_test(result, kind)
         assert not finding.startswith("The measured value"), test
@@ -74,7 +82,7 @@ def test_every_test_of_a_calibration_exposure_has_its_own_explanation(kind):
 
 def test_a_noisy_amplifier_is_named_although_more_amplifiers_fail_another_test():
     verification = make_verification("NOISE", Outcome.FAIL, -0.3, -0.25)
-    verification.amps["C00"]["READ_NOISE"] = Measurement(value=8.12, outcome=Outcome.FAIL)
+    verification.amps["C00"]["READ_NOISE"] = VerificationValue(value=8.12, outcome=Outcome.FAIL)
     verification.limits["READ_NOISE"] = Limits(error=Interval(high=2.0))
     result = SimpleNamespace(detector_name="R22_S11", metrics={}, verification=verification.to_stored())
     report = report_exposure(

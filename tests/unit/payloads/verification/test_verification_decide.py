@@ -18,7 +18,7 @@ from payloads.verification.decide import (
 )
 from payloads.verification.layout import as_json, as_yaml, detector_layout, exposure_layout
 from payloads.verification.measures import Statistic, mean_error
-from payloads.verification.models import Outcome, Scope, Subject, Verification, worst_outcome
+from payloads.verification.models import Outcome, Subject, Verification, VerificationScope, worst_outcome
 from payloads.verification.thresholds import Threshold, load_thresholds
 from rapid.definitions.camera.models import Box
 from rapid.definitions.camera.store import load_camera
@@ -264,7 +264,11 @@ def test_focal_plane_scatter_is_relative_to_the_mean():
         verdict = combine_verifications(flats, camera=CAMERA, levels_e=levels, thresholds=THRESHOLDS)
         assert verdict.tests["SCATTER"].outcome is outcome
         assert THRESHOLDS.applicable(
-            kind="flat", subject=Subject.EXPOSURE, scope=Scope.EXPOSURE, camera="LSSTCam", at=date(2026, 1, 1)
+            kind="flat",
+            subject=Subject.EXPOSURE,
+            scope=VerificationScope.EXPOSURE,
+            camera="LSSTCam",
+            at=date(2026, 1, 1),
         )
 
 

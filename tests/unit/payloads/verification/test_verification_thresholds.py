@@ -5,8 +5,8 @@ from datetime import date
 import pytest
 import yaml
 
-from payloads.verification.models import Scope, Subject
-from payloads.verification.thresholds import Threshold, Thresholds, check_detector_names, load_thresholds, to_date
+from payloads.verification.models import Subject, VerificationScope
+from payloads.verification.thresholds import Threshold, ThresholdEntries, check_detector_names, load_thresholds, to_date
 from rapid.definitions.camera.store import load_camera
 from rapid.errors import ConfigurationError
 
@@ -27,8 +27,14 @@ def make_threshold(high: float, **changes) -> Threshold:
 
 
 def find_applicable_limit(*entries: Threshold, at: date = date(2026, 6, 1), detector=E2V, amp=AMP) -> float | None:
-    applicable_thresholds = Thresholds(entries).applicable(
-        kind="bias", subject=Subject.EXPOSURE, scope=Scope.AMP, camera="LSSTCam", at=at, detector=detector, amp=amp
+    applicable_thresholds = ThresholdEntries(entries).applicable(
+        kind="bias",
+        subject=Subject.EXPOSURE,
+        scope=VerificationScope.AMP,
+        camera="LSSTCam",
+        at=at,
+        detector=detector,
+        amp=amp,
     )
     return applicable_thresholds["NOISE"].error.high if applicable_thresholds else None
 
@@ -157,7 +163,7 @@ def test_an_entry_names_its_detector_in_any_spelling(tmp_path, spelling):
     thresholds = load_thresholds(path)
     check_detector_names(thresholds, camera, file=path)
     applicable_thresholds = thresholds.applicable(
-        kind="bias", subject=Subject.EXPOSURE, scope=Scope.AMP, camera="LSSTCam", at=date(2026, 11, 20),
+        kind="bias", subject=Subject.EXPOSURE, scope=VerificationScope.AMP, camera="LSSTCam", at=date(2026, 11, 20),
         detector=camera.by_name["R01_S00"], amp=camera.by_name["R01_S00"].amp_by_name["C07"],
     )  # fmt: skip
     assert applicable_thresholds["NOISE"].reason == "mine"

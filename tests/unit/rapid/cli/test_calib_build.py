@@ -6,10 +6,10 @@ from types import SimpleNamespace
 import pytest
 import typer
 
-from rapid.board.requests.answers import CalibAnswer
-from rapid.board.requests.models import RequestState
 from rapid.cli.calib import build as calib_build
 from rapid.cli.calib.build import _format_result, _is_certified
+from rapid.coordination.requests.answers import CalibAnswer
+from rapid.coordination.requests.models import RequestState
 
 CALIB_ID = "LATISS-000-bias-20261120T200108-v1"
 
@@ -32,7 +32,11 @@ def test_a_build_that_equals_an_uncertified_calib_says_how_to_certify_it_again(s
     ("state", "not_tested", "expected"),
     [
         ("certified", {}, [f"  RXX_S00: {CALIB_ID} certified"]),
-        ("rejected", {"RXX_S00": "not confirmed yet"}, [f"  RXX_S00: {CALIB_ID}", "  RXX_S00: not confirmed yet"]),
+        (
+            "unconfirmed",
+            {"RXX_S00": "not confirmed yet"},
+            [f"  RXX_S00: {CALIB_ID} unconfirmed", "  RXX_S00: not confirmed yet"],
+        ),
     ],
 )
 def test_the_answer_is_printed_without_a_results_store(monkeypatch, capsys, state, not_tested, expected):

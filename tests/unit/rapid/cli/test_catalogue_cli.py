@@ -11,7 +11,7 @@ from typer.testing import CliRunner
 from payloads.astrometry.star_table import read_stars
 from rapid.cli import app
 from rapid.errors import ConfigurationError, NotFoundError
-from tests.integration.payloads.truth.observatory import FILTER, make_observatory
+from tests.support.truth.observatory import FILTER, make_observatory
 
 RUNNER = CliRunner()
 

@@ -172,7 +172,7 @@ def test_up_takes_its_settings_from_the_environment(arguments, expected, monkeyp
         monkeypatch.setenv(f"RAPID_{name}", value)
     monkeypatch.chdir(tmp_path)
     monkeypatch.setattr("rapid.cli.up.command.begin_startup", lambda: None)
-    monkeypatch.setattr("rapid.job_queue.client.JobQueue.ping", lambda _: None)
+    monkeypatch.setattr("rapid.system.preparation.check_redis", lambda *_: None)
     started = Mock(side_effect=InterruptedError)
     monkeypatch.setattr("rapid.system.supervisor.Supervisor", started)
     with pytest.raises(InterruptedError):

@@ -14,7 +14,7 @@ from rapid.definitions.camera.store import load_camera
 from rapid.errors import ConfigurationError
 from rapid.system.alerts import read_alerts
 from rapid.system.limit_files import check_fwhm_limit
-from rapid.system.local_token import TOKEN_FILE, get_local_token
+from rapid.system.private_data import TOKEN_FILE, get_local_secret
 from rapid.system.role_settings import has_destinations
 from rapid.system.running_system import recall_requirements, remember_fwhm_limit
 from rapid.system.settings import make_settings
@@ -141,8 +141,8 @@ def test_one_line_sends_alerts_to_phones(file):
 
 
 def test_the_local_token_outlasts_a_restart_unless_others_could_read_it(tmp_path):
-    token = get_local_token(tmp_path / "data")
-    assert get_local_token(tmp_path / "data") == token
+    token = get_local_secret(tmp_path / "data" / TOKEN_FILE)
+    assert get_local_secret(tmp_path / "data" / TOKEN_FILE) == token
     (tmp_path / "data" / TOKEN_FILE).chmod(0o644)
-    assert get_local_token(tmp_path / "data") != token
+    assert get_local_secret(tmp_path / "data" / TOKEN_FILE) != token
     assert (tmp_path / "data" / TOKEN_FILE).stat().st_mode & 0o077 == 0

@@ -15,7 +15,7 @@ from rapid.stores.results.store import open_results
 from rapid.worker.child import ChildWorker
 from rapid.worker.messages import ChildSettings, Preload
 from replay.simulated import render
-from tests.integration.payloads.truth.observatory import DETECTOR, FILTER, make_observatory
+from tests.support.truth.observatory import DETECTOR, FILTER, make_observatory
 
 pytestmark = [pytest.mark.slow("builds templates of 26 MB each"), pytest.mark.timeout(900)]
 """Compiling the kernels takes a minute of CPU time, and longer on a busy machine."""

@@ -63,7 +63,7 @@ def test_the_tracked_metrics_are_listed(data):
 
 def test_a_drift_is_reported_plotted_and_acknowledged(data, tmp_path):
     output = rapid(data, "--alarms", code=3)
-    assert "gain_electron_per_adu (flat r_57 4 s) has been drifting" in output
+    assert "Gain in flats (r_57 4 s) has been drifting" in output
     (alarm,) = [entry for entry in json.loads(rapid(data, "--alarms", "--json", code=3)) if entry["kind"] == "drift"]
     picture = tmp_path / "gain.png"
     name = alarm["detector_name"]

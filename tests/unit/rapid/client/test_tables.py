@@ -5,6 +5,7 @@ import math
 import astropy.units as u
 import numpy as np
 import pytest
+from astropy.table import Table
 
 from rapid.client.tables import RapidData, as_frame, make_table
 from rapid.errors import ConfigurationError, StoreError
@@ -109,3 +110,14 @@ def test_an_unavailable_display_raises_an_error_with_its_address(unused_tcp_port
     data = RapidData(f"http://127.0.0.1:{unused_tcp_port_factory()}", timeout_s=5.0)
     with pytest.raises(StoreError, match=r"127\.0\.0\.1"):
         data.nights()
+
+
+@pytest.mark.parametrize("name", ["night.fits", "night.xml"])
+def test_a_table_can_be_written_with_its_times_symbols_and_gaps(tmp_path, name):
+    rows = [row | {"reason": "1.2″ ± 0.1″", "level_e": 3.0, "n_stars": row["ok"] and 0} for row in ROWS[::2]]
+    make_table([*rows, ROWS[1]], first=(), units={"psf_fwhm_arcsec": "″"})[:3].write(tmp_path / name)
+    table = Table.read(tmp_path / name)
+    assert table["begin"][0] == "2026-11-21T03:00:00.000000"
+    assert table["reason"][0] == ('1.2" +/- 0.1"' if "fits" in name else "1.2″ ± 0.1″")
+    assert [list(table[key].mask) for key in ("ok", "n_stars")] == [[False, True, False], [False, True, True]]
+    assert table["psf_fwhm_arcsec_median"].unit == u.arcsec

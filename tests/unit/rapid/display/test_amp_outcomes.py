@@ -2,7 +2,7 @@
 
 import pytest
 
-from payloads.verification.models import Limits, Measurement, Outcome, Subject, Verification
+from payloads.verification.models import Limits, Outcome, Subject, Verification, VerificationValue
 from rapid.display.api.calibrations.verification_views import compute_amp_outcomes
 
 
@@ -13,7 +13,7 @@ def make_verification(outcome: Outcome, *, required: bool) -> Verification:
         | {
             "detector_name": "R22_S11",
             "outcome": Outcome.PASS,
-            "amps": {"C00": {"NOISE": Measurement(value=0.0, outcome=outcome), "INPUT_SCATTER": Measurement(outcome=Outcome.NOT_MEASURED)}},
+            "amps": {"C00": {"NOISE": VerificationValue(value=0.0, outcome=outcome), "INPUT_SCATTER": VerificationValue(outcome=Outcome.NOT_MEASURED)}},
             "limits": {"INPUT_SCATTER": Limits(required=required, reason="a test", valid_from="2020-01-01")},
             "excluded": {"C01": "noisy"},
         }

@@ -4,7 +4,7 @@ from datetime import UTC, datetime, timedelta
 
 import pytest
 
-from rapid.display.live.current_exposure import choose_current_exposure
+from rapid.coordination.verdicts.currency import choose_current_exposure
 from rapid.display.live.exposure_state import LiveBatch, LiveExposure
 
 NOW = datetime(2026, 11, 21, 3, tzinfo=UTC)
@@ -27,4 +27,5 @@ def test_a_verdict_applies_until_it_is_outdated(verdict_age_s, arrival_age_s, ex
         LiveExposure(2, {"quicklook": waiting}, first_seen=NOW - timedelta(seconds=arrival_age_s)),
         LiveExposure(1, {"quicklook": judged}),
     ]
-    assert choose_current_exposure(exposures, now=NOW) == expected
+    chosen = choose_current_exposure((exposure.arrival for exposure in exposures), now=NOW)
+    assert chosen[0].exposure_id == (expected or exposures[0].exposure_id)

@@ -4,9 +4,10 @@ from types import SimpleNamespace
 
 import pytest
 
-from payloads.verdict.models import Cause, CauseKind, Evidence
+from payloads.verdict.models import Cause, CauseKind
 from payloads.verdict.verdict import Check, Judgement, NotMeasured, Verdict
-from rapid.board.health.findings import WorkState, list_findings
+from rapid.coordination.health.findings import WorkState, list_findings
+from rapid.coordination.health.waits import Waits
 from rapid.definitions.camera.store import load_camera
 from rapid.display.explanations import explain, explanations
 from rapid.display.headline import (
@@ -22,34 +23,11 @@ from rapid.display.headline import (
 from rapid.display.live.available_roles import STARTUP_GRACE_S, StartupGracePeriod, available_roles
 from rapid.display.settings import DisplaySettings
 from rapid.job_queue.models import JobQueueStatus, WorkerMode, WorkerState
-from rapid.job_queue.waits import Waits
 from rapid.stores.results.models import DetectorState
-from tests.unit.rapid.board.test_findings import NO_GATHER, STATUS
+from tests.support.coordination.findings import NO_GATHER, STATUS
+from tests.support.display.headline import blurred
 
 AVAILABLE_ROLES = AvailableRoles(n_workers=2)
-
-
-def blurred() -> Verdict:
-    evidence = (Evidence(what="focus offset", value=42.0, error=3.0, unit="µm"),)
-    return Verdict(
-        judgement=Judgement.BAD,
-        reason="1.6″, of which focus 1.1″.",
-        advice="Move the camera hexapod by −42 µm.",
-        causes=(Cause(kind=CauseKind.FOCUS, text="focus 1.1″", evidence=evidence),),
-        checks=(
-            Check(
-                requirement="image_quality",
-                title="image quality at the zenith",
-                value=1.6,
-                limit=1.2,
-                is_upper=True,
-                unit="″",
-                judgement=Judgement.BAD,
-                source="The blend limit.",
-            ),
-            Check(requirement="sky", title="", value=1.0, limit=3.0, is_upper=True, judgement=Judgement.GOOD),
-        ),
-    )
 
 
 def test_the_headline_has_the_reason_action_and_main_cause_of_the_verdict():

@@ -4,9 +4,9 @@ from datetime import UTC, datetime, timedelta
 
 import pytest
 
+from rapid.coordination.verdicts.last_image import describe_last_image
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.exposure.arrival_stamp import ArrivalStamp
-from rapid.display.live.image_age import describe_last_image
 
 SEEN = datetime(2026, 12, 1, 9, 0, tzinfo=UTC)
 AGE_CASES = [

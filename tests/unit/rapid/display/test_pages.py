@@ -10,8 +10,10 @@ import pytest
 from astropy.io import fits
 from pydantic import ValidationError
 
+from payloads.verdict.current import CurrentVerdict
 from rapid.base.text.plain_text import spreadsheet_safe_cell
 from rapid.display.api.night_csv import night_as_csv
+from rapid.display.current_headline import show_verdict
 from rapid.display.images.detector_routes import read_headers
 from rapid.display.live.metric_catalogue import add_derived_metrics, make_dashboard_tiles
 from rapid.display.models import ExposureRow, ExposureState
@@ -19,7 +21,6 @@ from rapid.display.pages.routes import encode_page_data, format_day, format_tile
 from rapid.display.settings import Tolerance
 from rapid.errors import ConfigurationError
 from rapid.stores.nightlog.models import Flag, LogEntry
-from rapid.stores.nightlog.night import Night
 
 
 def make_row(seq_num: int, **changes) -> ExposureRow:
@@ -37,6 +38,16 @@ def make_row(seq_num: int, **changes) -> ExposureRow:
         "n_expected": 9,
         "is_provisional": False,
     }
+    current = CurrentVerdict(
+        exposure_id=fields["exposure_id"],
+        grade=None,
+        computed_grade=None,
+        currency="earlier",
+        flag=changes.pop("flag", None),
+    )
+    fields["current"] = show_verdict(
+        current, ExposureRow.model_fields["headline"].get_default(call_default_factory=True)
+    )
     return ExposureRow.model_validate(fields | changes)
 
 
@@ -98,7 +109,7 @@ def test_a_day_is_shown_with_dashes():
 
 def test_a_csv_has_a_column_for_every_metric_and_no_formula():
     rows = [make_row(2, metrics={"b": 2.0}), make_row(1, metrics={"a": None}, object_name="=HYPERLINK(1)")]
-    header, first, second = night_as_csv(rows, Night(())).splitlines()
+    header, first, second = night_as_csv(rows).splitlines()
     assert header.endswith(
         "n_expected,n_excluded,n_later,n_excluded_amps,flag,comments,verdict,reason,begin_utc,file_name,grade,override,a,b"
     )
@@ -116,8 +127,8 @@ def test_a_csv_has_the_comments_and_flags_of_observers():
         make_entry(2, exposure_id=2026112000001, text="=two of them"),
         make_entry(3, text="the wind rises"),  # A comment on the whole night belongs to no row.
     ]
-    rows = [make_row(2), make_row(1)]
-    first, second = csv.DictReader(night_as_csv(rows, Night(()), iter(log)).splitlines())
+    rows = [make_row(2), make_row(1, flag=Flag.QUESTIONABLE)]
+    first, second = csv.DictReader(night_as_csv(rows, iter(log)).splitlines())
     assert (first["flag"], first["comments"]) == ("questionable", "ann: satellite trail | ann: =two of them")
     assert (second["flag"], second["comments"]) == ("", "")
 
@@ -125,10 +136,6 @@ def test_a_csv_has_the_comments_and_flags_of_observers():
 @pytest.mark.parametrize("text", ["=1+1", "+1", "-x", "@x", "\tx"])
 def test_cells_a_spreadsheet_would_run_are_quoted(text):
     assert spreadsheet_safe_cell(text) == f"'{text}"
-
-
-def test_the_reason_of_a_tolerance_is_also_accepted_under_its_former_key():
-    assert Tolerance(high=1.2, why="sources blend") == Tolerance(high=1.2, reason="sources blend")
 
 
 @pytest.mark.parametrize("fragment", ["", "#day=20261120&seq=7", "#seq=37201"])

@@ -4,7 +4,7 @@ from datetime import UTC, datetime, timedelta
 
 import pytest
 
-from rapid.board.publishing.status import SentRow
+from rapid.coordination.publishing.status import SentRow
 from rapid.display.live.processing_timeline import BarKind, make_timeline, tai_to_utc
 from rapid.stores.results.models import Provenance
 from tests.support.records import make_result, make_summary

@@ -12,7 +12,7 @@ from rapid.publish.rubintv.decide import find_product
 from rapid.stores.products.directory import DirectoryStore
 from rapid.stores.results.models import DetectorState, DetectorStatus
 from rapid.stores.results.store import open_results
-from tests.integration.rapid.publish.test_active_optics import make_report
+from tests.support.publish.active_optics import make_report
 from tests.support.records import make_result, make_summary
 
 pytestmark = pytest.mark.slow("draws plots with matplotlib")

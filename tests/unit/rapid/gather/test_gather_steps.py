@@ -5,17 +5,8 @@ import pytest
 from rapid.base.runtime.plugins import list_entry_points
 from rapid.errors import StoreError
 from rapid.gather.plugin_steps import load_plugin_steps
-from rapid.gather.role import Gatherer
-from rapid.job_queue.models import BatchKey, GatherJob
-from rapid.stores.products.store import open_products
-from rapid.stores.results.models import DetectorState, DetectorStatus, GatherReason
-from rapid.stores.results.store import open_results
-
-JOB = GatherJob(
-    batch=BatchKey(exposure_id=2026112000001, pipeline="quicklook"), camera="LSSTCam", image_type="science",
-    reason=GatherReason.COMPLETE, version=1, token=1, lease_ms=60_000, expected=frozenset({94}),
-    finished=frozenset({94}), detectors={94: DetectorStatus(state=DetectorState.FINISHED)}, posted_ms=0, due_ms=0,
-)  # fmt: skip
+from tests.support.gather.gather_steps import JOB
+from tests.support.gather.gather_steps import make_gatherer as make_gatherer
 
 
 def add_metric(summary, results, products):
@@ -29,22 +20,6 @@ def raise_error(summary, results, products):
 
 def raise_transient_error(summary, results, products):
     raise StoreError("the store is away")
-
-
-@pytest.fixture
-def make_gatherer(tmp_path):
-    results = open_results(str(tmp_path / "results.sqlite"))
-    products = open_products(str(tmp_path / "products"))
-
-    def make(*steps):
-        from prometheus_client import CollectorRegistry
-
-        from rapid.gather.metrics import GatherMetrics
-
-        return Gatherer("g", None, results, products, steps=steps, metrics=GatherMetrics(CollectorRegistry()))
-
-    yield make
-    results.close()
 
 
 def test_a_failed_step_leaves_a_note_and_the_others_still_run(make_gatherer):

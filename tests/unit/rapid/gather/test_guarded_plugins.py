@@ -11,17 +11,20 @@ import pytest
 from rapid.alerts.receivers import read_receiver
 from rapid.base.runtime import guard, plugins
 from rapid.base.runtime.progress import list_reports
-from rapid.board.health.findings import list_findings
+from rapid.coordination.health.findings import list_findings
 from rapid.definitions.exposure.formats import load_format, read_guarded
 from rapid.errors import PayloadError, RapidError, Store, StoreError
 from rapid.gather.plugin_steps import PluginStep, load_plugin_steps
 from rapid.head.services.analysis_check import _try_import
 from rapid.publish.alerts.attempt import call_channel
 from rapid.system.publish_parts import REAL_PARTS
+from tests.support.gather.gather_steps import (
+    JOB,
+    make_gatherer,  # noqa: F401 - a fixture
+)
 from tests.support.raws import make_raw
 from tests.support.site_plugins import ENTRY_POINTS, install_site_package
 from tests.support.waiting import wait_until
-from tests.unit.rapid.gather.test_gather_steps import JOB, make_gatherer  # noqa: F401 - a fixture
 
 REASONS = {
     "hangs": "time limit",

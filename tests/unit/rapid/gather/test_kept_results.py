@@ -6,7 +6,7 @@ from datetime import UTC, datetime
 import pytest
 
 from rapid.base.runtime.progress import list_reports
-from rapid.board.health.findings import list_findings
+from rapid.coordination.health.findings import list_findings
 from rapid.gather.decide import summarise
 from rapid.gather.settling.repair import repair_summary
 from rapid.gather.summary_maker import SummaryMaker
@@ -15,8 +15,8 @@ from rapid.stores.products.store import open_products
 from rapid.stores.results.due_batches import DueBatchStore
 from rapid.stores.results.models import DetectorState, DetectorStatus, GatherReason
 from rapid.stores.results.store import open_results
+from tests.support.gather.gather_steps import JOB
 from tests.support.records import make_result
-from tests.unit.rapid.gather.test_gather_steps import JOB
 
 BEGIN = "2026-11-21T03:00:00"
 LATER = "2026-11-21T03:10:00"

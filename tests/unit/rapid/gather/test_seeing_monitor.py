@@ -120,3 +120,14 @@ def test_the_end_of_a_long_file_is_read_with_the_column_names_from_its_start(tmp
     monitor = SeeingMonitor(str(path))
     monitor.read()
     assert monitor.at(datetime(2026, 11, 21, 3, 13, tzinfo=UTC)) == 0.83
+
+
+def test_an_earlier_night_in_a_long_file_keeps_its_values(tmp_path):
+    rows = "2026-11-20T00:00:00,1.5,2.0\n" * 40_000
+    (path := tmp_path / "seeing.csv").write_text(
+        f"time,airmass,seeing\n{rows[:28_000]}2026-11-19T03:12:00,1.2,0.83\n{rows}"
+    )
+    monitor = SeeingMonitor(str(path))
+    for _ in range(2):
+        monitor.read()
+        assert monitor.at(datetime(2026, 11, 19, 3, 13, tzinfo=UTC)) == 0.83

@@ -14,8 +14,8 @@ from rapid.gather.sweep import add_focus_sweep
 from rapid.stores.products.store import open_products
 from rapid.stores.results.store import open_results
 from tests.support.features import DUSK
+from tests.support.focus.focuser import BEST, Telescope
 from tests.support.records import make_summary
-from tests.unit.payloads.focus.test_focuser import BEST, Telescope
 
 UP = (-240, -160, -80, 0, 80, 160, 240)
 SHIFT_UM = 120

@@ -80,7 +80,7 @@ def test_the_plot_shows_the_points_of_its_own_fit(stores, monkeypatch):
     results.put_summary(late)  # It arrives before the plot of the fourth exposure starts.
     drawn = []
     monkeypatch.setattr(
-        "rapid.gather.plot_process.plot_focus_sweep", lambda z, _fwhm, fit, **_: drawn.append((z, fit)) or b"png"
+        "payloads.focus.plot.plot_focus_sweep", lambda z, _fwhm, fit, **_: drawn.append((z, fit)) or b"png"
     )
     task = {"camera": "LSSTCam", "run": "prompt", "pipeline": "quicklook", "version": 1}
     made = PlotMaker(results, products).run(PlotTask(exposure=2026112000004, **task))

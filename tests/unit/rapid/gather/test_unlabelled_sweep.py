@@ -18,7 +18,7 @@ from rapid.stores.results.due import NightKey
 from rapid.stores.results.focus import FocusStore
 from rapid.stores.results.store import open_results
 from tests.support.settling import settle
-from tests.unit.payloads.verdict.test_reference import make_summary_and_result
+from tests.support.verdict.reference import make_summary_and_result
 
 POSITIONS_MM = (1.0, 1.1, 1.2, 1.3, 1.4)
 

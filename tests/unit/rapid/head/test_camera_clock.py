@@ -11,7 +11,7 @@ from rapid.definitions.camera.store import load_camera
 from rapid.definitions.exposure.arrival_stamp import find_newest_exposure
 from rapid.definitions.exposure.models import ExposureInfo
 from rapid.head.camera_clock import CameraClock
-from tests.integration.rapid.publish.alerts.conftest import make_verdict
+from tests.support.alerts.receivers import make_verdict
 from tests.support.records import make_summary
 
 LATISS = load_camera("LATISS")

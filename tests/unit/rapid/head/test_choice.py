@@ -2,7 +2,7 @@
 
 import pytest
 
-from rapid.board.control.models import ControlDocument, ControlState, SheddingPolicy, Timeouts
+from rapid.coordination.control.models import ControlState, SheddingPolicy, Timeouts
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.exposure.models import ExposureInfo, ImageType
 from rapid.definitions.patterns import VisitMode
@@ -10,23 +10,9 @@ from rapid.definitions.pipeline.store import default_pipeline_registry, load_pip
 from rapid.head.chooser import ProcessingChooser
 from rapid.head.decide import GatherTimeouts, list_shedding_steps
 from rapid.job_queue.models import BatchKey, JobQueueTime, PoolLoad
+from tests.support.head.choice import LSSTCAM, Control, info
 
-LSSTCAM = load_camera("LSSTCam")
 LATISS = load_camera("LATISS")
-
-
-def info(seq_num: int = 12, image_type: ImageType = ImageType.SCIENCE) -> ExposureInfo:
-    return ExposureInfo(
-        camera="LSSTCam",
-        exposure_id=2026112000000 + seq_num,
-        obs_id=f"MC_O_20261120_{seq_num:06d}",
-        controller="O",
-        day_obs=20261120,
-        seq_num=seq_num,
-        detector=94,
-        detector_name="R22_S11",
-        image_type=image_type,
-    )
 
 
 class FakeJobQueue:
@@ -53,16 +39,6 @@ class FakeJobQueue:
             control = self.control
 
         return State()
-
-
-class Control:
-    """A fixed source of the control state."""
-
-    def __init__(self, **state: object):
-        self.document = ControlDocument(version=3, state=ControlState(**state))
-
-    async def read(self) -> ControlDocument:
-        return self.document
 
 
 IDLE = PoolLoad(workers=189, running_current=0, running_backlog=0, queued_current=0, job_s=1.0)

@@ -6,9 +6,10 @@ from typing import Any
 import pytest
 
 from rapid.definitions.camera.store import load_camera
+from rapid.definitions.exposure.expected_detectors import awaited_detectors
 from rapid.definitions.exposure.models import ExposureInfo, ImageType
 from rapid.definitions.pipeline.store import PACKAGED, default_pipeline_registry, load_pipeline_registry
-from rapid.head.batch_plans import WAVEFRONT_PIPELINE_KEY, expected_detectors, plan_batches
+from rapid.head.batch_plans import WAVEFRONT_PIPELINE_KEY, plan_batches
 from rapid.head.calibs.decide import CalibSequence, choose_builds, find_grouped_sequences
 from rapid.outside.arrival.models import RawHeader
 from rapid.stores.results.models import DetectorState, DetectorStatus, ExposureSummary, GatherReason
@@ -48,9 +49,9 @@ def test_one_science_raw_makes_a_batch_that_expects_all_science_detectors():
 
 
 def test_a_dead_ccd_is_expected_only_if_it_is_announced_or_arrives():
-    expected = expected_detectors(LSSTCAM)
+    expected = awaited_detectors(LSSTCAM)
     assert LSSTCAM.science_ids - expected == {122}
-    assert expected_detectors(LSSTCAM, read_out_names=frozenset({"R30_S12"})) == {122}
+    assert awaited_detectors(LSSTCAM, read_out_names=frozenset({"R30_S12"})) == {122}
     (batch,) = plan(make_header(94), make_header(122), expected=expected)
     assert (batch.expected, batch.superseded) == (LSSTCAM.science_ids, {})
 
@@ -122,7 +123,7 @@ def test_an_unannounced_detector_is_settled_and_put_on_the_backlog():
     ],
 )
 def test_expected_detectors(read_out, expected):
-    assert expected_detectors(LSSTCAM, read_out_names=read_out) == expected
+    assert awaited_detectors(LSSTCAM, read_out_names=read_out) == expected
 
 
 def make_summary(seq_num: int, image_type: str, group: str | None, size: int, **changes: Any) -> ExposureSummary:

@@ -7,7 +7,7 @@ from rapid.definitions.exposure.calib_conditions import CalibConditions
 from rapid.head.calibs.missing_calibs import explain_missing_calibs
 from rapid.stores.results.models import CalibRecord
 from rapid.stores.results.store import open_results
-from tests.unit.rapid.head.test_ungrouped_sequences import LATER, START, make_summaries
+from tests.support.head.ungrouped_sequences import LATER, START, make_summaries
 
 
 @pytest.fixture

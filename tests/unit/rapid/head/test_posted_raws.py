@@ -6,7 +6,8 @@ from collections.abc import Iterator
 import pytest
 
 from rapid.definitions.camera.store import load_camera
-from rapid.head.exposures import ArrivingExposure, EnqueuedRawsStore
+from rapid.head.exposures import ArrivingExposure
+from rapid.head.raw_index import RawIndex
 from rapid.head.raw_update import RawUpdate
 from rapid.outside.arrival.models import RawVersion
 from rapid.outside.arrival.raw_relation import RawRelation
@@ -29,18 +30,18 @@ def results(tmp_path) -> Iterator[ResultsStore]:
 
 def record_enqueued_raw(
     results: ResultsStore, content: RawVersion = RAW, *, pipelines: tuple[str, ...] = ("quicklook",)
-) -> EnqueuedRawsStore:
+) -> RawIndex:
     """Record a raw as enqueued by one head; return the store as the next head loads it."""
     update = RawUpdate(EnqueuedRaws())
     update.add(DETECTOR_KEY, content, None)
     update.choose_pipelines(set(pipelines), retired=set())
-    asyncio.run(EnqueuedRawsStore(load_camera("LSSTCam"), results).write(ArrivingExposure(EXPOSURE), update))
-    return EnqueuedRawsStore(load_camera("LSSTCam"), results)
+    asyncio.run(RawIndex(load_camera("LSSTCam"), results).write(ArrivingExposure(EXPOSURE), update))
+    return RawIndex(load_camera("LSSTCam"), results)
 
 
 def test_a_raw_of_an_exposure_with_all_its_results_is_not_read_again(results):
     results.put_summary(make_summary())
-    assert record_enqueued_raw(results).is_processed(RawVersion(RAW.uri, RAW.size_bytes, RAW.mtime_or_etag))
+    assert record_enqueued_raw(results).find_processed([RawVersion(RAW.uri, RAW.size_bytes, RAW.mtime_or_etag)])
 
 
 @pytest.mark.parametrize(
@@ -56,13 +57,13 @@ def test_a_raw_of_an_exposure_with_all_its_results_is_not_read_again(results):
 )
 def test_all_other_raws_are_read_again(results, now, pipelines):
     results.put_summary(make_summary())
-    assert not record_enqueued_raw(results, pipelines=pipelines).is_processed(now)
+    assert not record_enqueued_raw(results, pipelines=pipelines).find_processed([now])
 
 
 def test_nothing_is_done_without_a_complete_summary(results):
-    assert not record_enqueued_raw(results).is_processed(RAW)
+    assert not record_enqueued_raw(results).find_processed([RAW])
     results.put_summary(make_summary(is_complete=False))
-    assert not record_enqueued_raw(results).is_processed(RAW)
+    assert not record_enqueued_raw(results).find_processed([RAW])
 
 
 @pytest.mark.parametrize(

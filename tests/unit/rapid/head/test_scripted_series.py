@@ -6,8 +6,8 @@ import pytest
 
 from payloads.focus.joint_sites import choose_partner
 from payloads.verdict.verdict import Judgement, Verdict
-from rapid.board.requests.decide import ExposureMetadata, find_members
-from rapid.board.requests.selection import Selection
+from rapid.coordination.requests.decide import ExposureMetadata, find_members
+from rapid.coordination.requests.selection import Selection
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.exposure.purpose import find_purpose
 from rapid.definitions.exposure.translate import translate

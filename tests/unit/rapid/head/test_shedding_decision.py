@@ -4,7 +4,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from rapid.board.control.models import SheddingPolicy
+from rapid.coordination.control.models import SheddingPolicy
 from rapid.head.decide import CadenceEstimator, LoadShedder, predict_finish_s
 from rapid.job_queue.models import PoolLoad
 

@@ -10,6 +10,7 @@ from pydantic import ValidationError
 from rapid.definitions.exposure.ids import chronological_key
 from rapid.errors import LeaseLostError, NotFoundError, RefusedError, StoreError
 from rapid.job_queue.commands import JobQueueCommands
+from rapid.job_queue.library import function_name
 from rapid.job_queue.models import BatchKey, BatchSpec, DeadLetter, Priority, WorkerMode, WorkerSpec
 from rapid.job_queue.redis_operation import Command, to_json
 from rapid.job_queue.replies import decode_jobs
@@ -76,11 +77,11 @@ def test_order_follows_day_and_sequence_whoever_took_the_exposure(day_obs: int, 
 
 def test_a_waiting_worker_blocks_on_its_own_list_until_the_timeout(commands: JobQueueCommands) -> None:
     operation = commands.claim(WorkerSpec(worker_id="w0"), timeout_s=2.0)
-    assert next(operation).args[1] == "rapid_v1_claim"
+    assert next(operation).args[1] == function_name("claim")
     blocked = operation.send(5_000)
     assert blocked.args[:2] == ("BLPOP", "rapid:{LSSTCam}:wake:w0")
     assert 1.5 < float(blocked.args[2]) <= 2.0
-    assert operation.send(None).args[1] == "rapid_v1_claim"
+    assert operation.send(None).args[1] == function_name("claim")
 
 
 def test_a_waiting_gatherer_blocks_until_the_next_timer(commands: JobQueueCommands) -> None:

@@ -7,16 +7,15 @@ import pytest
 
 from rapid.errors import ConfigurationError
 from rapid.job_queue import keys
-from rapid.job_queue.library import function_name, is_loaded, library_source
+from rapid.job_queue.library import QUEUE_FORMAT, function_name, is_loaded, library_source
+from rapid.job_queue.rebuild import KEPT_KEYS
 
 
 def lua_key_names() -> set[str]:
     """Return the Redis key names in the Lua functions: the constant part that follows the prefix."""
     source = library_source()
-    names = set(re.findall(r"\bP \.\. '([a-z_]+:?)'", source)) | set(
-        re.findall(r"keys\[1\] \.\. '([a-z_]+:?)'", source)
-    )
-    names |= set(re.findall(r"wake\(c, '([a-z_]+)'\)", source))
+    names = set(re.findall(r'\bP \.\. "([a-z_]+:?)"', source))
+    names |= set(re.findall(r'wake\(c, "([a-z_]+)"\)', source))
     return names
 
 
@@ -30,10 +29,10 @@ def test_every_key_in_the_functions_is_in_the_table() -> None:
         "raws",
         "metrics",
         "publish_status",
-        "publish_marks",
         "publish_sent",
         "ingested",
         "silent_stores",
+        "answered",
         "data_id",
         "data_lost",
         "notifications",
@@ -42,7 +41,7 @@ def test_every_key_in_the_functions_is_in_the_table() -> None:
         "visits",
         "visits_recent",
     }
-    assert {name for name in table - used if not name.startswith("ingest_")} - plain == set()
+    assert {name for name in table - used if not name.startswith(("ingest_", "file_"))} - plain == set()
 
 
 @pytest.mark.parametrize(
@@ -61,6 +60,10 @@ def test_every_key_in_the_functions_is_in_the_table() -> None:
 def test_a_key_is_found_in_the_table(name: str, expected: str | None) -> None:
     spec = keys.find_key(name)
     assert (spec.name if spec else None) == expected
+
+
+def test_the_keys_that_outlast_a_rebuild_are_in_the_table() -> None:
+    assert {spec.name.partition(":")[0] for spec in keys.KEYS} >= KEPT_KEYS
 
 
 def test_all_keys_of_an_instrument_share_a_hash_tag() -> None:
@@ -89,10 +92,10 @@ def test_no_function_scans_the_keys_or_trusts_another_clock() -> None:
 
 def test_the_library_is_known_by_its_checksum() -> None:
     source = library_source()
-    (name,) = re.findall(r"register_function\('(rapid_v1_is_[0-9a-f]+)'", source)
+    (name,) = re.findall(r"register_function\('(rapid_v\d+_is_[0-9a-f]+)'", source)
     assert is_loaded([[b"library_name", b"rapid_v1", b"functions", [[b"name", name.encode()]]]])
     assert not is_loaded([[b"library_name", b"rapid_v1", b"functions", [[b"name", b"rapid_v1_is_0"]]]])
-    assert function_name("claim") == "rapid_v1_claim"
+    assert function_name("claim") == f"rapid_v{QUEUE_FORMAT}_claim"
 
 
 def test_every_source_file_is_part_of_the_library() -> None:

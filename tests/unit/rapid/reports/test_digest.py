@@ -2,13 +2,12 @@
 
 import html
 import re
-from datetime import timedelta
 
 import pytest
 
 from payloads.night.contact_sheet import sample_rejects
 from payloads.night.digest import digest_night
-from payloads.verdict.models import Cause, CauseKind, Evidence
+from payloads.verdict.models import Cause, Evidence
 from payloads.verdict.verdict import Judgement, Verdict
 from rapid.definitions.camera.store import load_camera
 from rapid.reports.keepers import graded_exposures
@@ -18,22 +17,12 @@ from rapid.reports.text import describe_report
 from rapid.stores.exclusions.bad_exposures import BadExposureStore
 from rapid.stores.nightlog.night import Night
 from rapid.stores.nightlog.store import NightLog
-from tests.unit.rapid.reports.test_report import CAMERA, DAY, NOW, results
-from tests.unit.rapid.reports.test_story import BEGIN, make_exposure
+from tests.support.reports.digest import CLOUDS, FOCUS, expose
+from tests.support.reports.report import CAMERA, DAY, NOW, results
 
 __all__ = ["results"]
 
 ONE_CCD = load_camera("LATISS")
-CLOUDS, FOCUS = CauseKind.CLOUDS, CauseKind.FOCUS
-
-
-def expose(seq_num, *kinds, judgement=Judgement.BAD, **info):
-    """Return an exposure of 60 s, one every two minutes from 02:26 UTC."""
-    summary = make_exposure(seq_num, *kinds, judgement=judgement)
-    summary.info |= {"begin": (BEGIN + timedelta(minutes=2 * seq_num)).isoformat(), "exposure_time_s": 60.0}
-    summary.info |= {"object_name": "M31", "physical_filter": "r_57", "band": "r"} | info
-    summary.metrics = {"psf_fwhm_arcsec_median": 1.0 + 0.1 * (seq_num % 2)}
-    return summary
 
 
 def test_three_sentences_give_the_yield_the_losses_and_the_conditions():

@@ -3,7 +3,6 @@
 import pytest
 
 from payloads.verdict.grades import Judgement, LimitedQuantity
-from payloads.verdict.limits import make_check
 from rapid.reports.limit_trials import suggest_limit
 
 VALUES = {
@@ -11,10 +10,7 @@ VALUES = {
     LimitedQuantity.TRANSPARENCY: (0.99, 0.8, 0.82, 0.84, 0.98, 0.97, 1.01, 0.96, 0.95, 1.02, 1.0),
     LimitedQuantity.SKY: (1.06, 1.0, 1.01, 1.02, 1.07, 1.08, 1.0, 1.03, 1.04, 1.0, 1.0),
 }
-CHECKS = {
-    quantity: {number: make_check(quantity, value, 1.0, "") for number, value in enumerate(values)}
-    for quantity, values in VALUES.items()
-}
+BY_EXPOSURE = {quantity: dict(enumerate(values)) for quantity, values in VALUES.items()}
 
 
 @pytest.mark.parametrize(
@@ -30,5 +26,5 @@ CHECKS = {
 )
 def test_the_suggested_limit(bad, good, expected):
     grades = dict.fromkeys(bad, Judgement.BAD) | dict.fromkeys(good, Judgement.GOOD)
-    trial = suggest_limit(CHECKS, grades, frozenset(grades))
+    trial = suggest_limit(BY_EXPOSURE, grades, frozenset(grades))
     assert (trial and (trial.requirement, trial.limit, trial.rejected)) == expected

@@ -5,26 +5,16 @@ from datetime import UTC, datetime, timedelta
 
 import pytest
 
-from rapid.definitions.camera.store import load_camera
 from rapid.reports.page import render_report
 from rapid.reports.report import night_report
 from rapid.stores.nightlog.models import Flag
 from rapid.stores.nightlog.store import NightLog
 from rapid.stores.results.models import DetectorState, DetectorStatus, QuarantineRecord
-from rapid.stores.results.store import open_results
 from tests.support.records import make_summary
+from tests.support.reports.report import CAMERA, DAY, NOW
+from tests.support.reports.report import results as results
 
-DAY = 20261120
-NOW = datetime(2026, 11, 21, 12, tzinfo=UTC)
 BEGIN = datetime(2026, 11, 21, 2, 0)  # noqa: DTZ001 - TAI, as headers write it
-CAMERA = load_camera("LSSTCam")
-
-
-@pytest.fixture
-def results(tmp_path):
-    store = open_results(str(tmp_path / "results.sqlite"))
-    yield store
-    store.close()
 
 
 def store_summary(results, seq_num, *, fwhm=0.8, physical_filter="r_57", image_type="science", after_s=None, **changes):

@@ -18,9 +18,9 @@ from rapid.reports.keepers import graded_exposures
 from rapid.stores.nightlog.store import NightLog
 from rapid.stores.results.observer_limits import ObserverLimitStore
 from rapid.stores.results.store import open_results
-from tests.unit.payloads.verdict.test_reference import make_summary_and_result
-from tests.unit.rapid.reports.test_season import FIRST, expose
-from tests.unit.rapid.stores.nightlog.test_hindsight import BAD, CAMERA, NOW, run_night
+from tests.support.reports.season import FIRST, expose
+from tests.support.stores.hindsight import BAD, CAMERA, NOW, run_night
+from tests.support.verdict.reference import make_summary_and_result
 
 
 @pytest.fixture(scope="module")

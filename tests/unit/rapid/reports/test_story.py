@@ -1,12 +1,12 @@
 """The timeline of a night's report: the periods with problems, and the observer overrides."""
 
-from datetime import UTC, datetime, timedelta
+from datetime import UTC, datetime
 
 import pytest
 
 from payloads.night.story import make_chapters
 from payloads.verdict.models import Cause, CauseKind, Evidence
-from payloads.verdict.verdict import Check, Judgement, Verdict
+from payloads.verdict.verdict import Judgement, Verdict
 from rapid.judging.hindsight import NO_HINDSIGHT
 from rapid.reports.corrections import observer_verdicts, verdicts_as_csv
 from rapid.reports.report import night_report
@@ -14,21 +14,10 @@ from rapid.stores.nightlog.models import Flag, LogError
 from rapid.stores.nightlog.night import Night
 from rapid.stores.nightlog.store import NightLog
 from rapid.stores.results.store import open_results
-from tests.support.records import make_summary
-from tests.unit.rapid.reports.test_report import CAMERA, DAY
+from tests.support.reports.report import CAMERA, DAY
+from tests.support.reports.story import make_exposure
 
-BEGIN = datetime(2026, 11, 21, 2, 26, 37)  # noqa: DTZ001 - TAI, 37 s ahead of UTC
 NOW = datetime(2026, 11, 21, 12, tzinfo=UTC)
-
-
-def make_exposure(seq_num, *kinds, judgement=Judgement.BAD, minutes=0):
-    """Return an exposure with some causes; without any it is good."""
-    causes = tuple(Cause(kind=k, text=k.value, evidence=(Evidence(what="x", value=1.0),)) for k in kinds)
-    check = Check(requirement="transparency", title="", value=0.4, limit=0.75, is_upper=False, judgement=judgement)
-    verdict = Verdict(judgement=judgement if kinds else Judgement.GOOD, causes=causes, checks=(check,) if kinds else ())
-    info = {"begin": (BEGIN + timedelta(seconds=20 * seq_num, minutes=minutes)).isoformat(), "exposure_time_s": 15.0}
-    products = {"mosaic": f"{seq_num}/mosaic.jpg"}
-    return make_summary(seq_num, image_type="science", info=info, verdict=verdict, products=products)
 
 
 def test_clouds_with_gaps_are_one_chapter_with_its_time_and_pictures():

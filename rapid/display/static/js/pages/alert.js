@@ -1,17 +1,12 @@
 // The page of one alert: what happened, the exposure's picture, the values behind it, and its analysis.
 
 import { showWho } from "../shared/access.js";
-import {
-  describeResponse,
-  formatPeriod,
-  formatTime,
-  makeExposureLink,
-  nameProblem,
-  nameState,
-} from "../shared/alerts.js";
+import { describeResponse, formatPeriod, formatTime, nameProblem, nameState } from "../shared/alerts.js";
 import { boot, el, getJSON, setText } from "../shared/dom.js";
+import { makeExposureLink } from "../shared/exposure_names.js";
 import { find } from "../shared/find.js";
 import { startLive } from "../shared/live.js";
+import { redraw } from "../shared/redraw.js";
 import { toNightTime } from "../shared/simulated_clock.js";
 import { makeAlertButtons } from "../widgets/alert_list.js";
 import { analysisReport, valueText } from "../widgets/analysis.js";
@@ -60,10 +55,10 @@ function showReadings({ trouble, begun_at: start }) {
   const rows = trouble.readings.map(({ at, value, exposure_id: id, detail }) => [
     formatTime(at),
     valueText(value),
-    makeExposureLink(id),
+    id ? makeExposureLink(id) : "",
     detail,
   ]);
-  find("#readings").replaceChildren(...rows.toReversed().map(makeRow));
+  redraw(find("#readings"), ...rows.toReversed().map(makeRow));
 }
 
 /** @param {string | null} requestId */
@@ -72,7 +67,7 @@ async function showAnalysis(requestId) {
   const { request } = await getJSON(`/api/requests/${requestId}`);
   const waiting = el("p", {}, request.error?.message ?? "The analysis is queued.");
   find("#analysis").hidden = false;
-  find("#analysis").replaceChildren(request.spec ? analysisReport(request) : waiting);
+  redraw(find("#analysis"), request.spec ? analysisReport(request) : waiting);
 }
 
 /** @param {number | null} exposureId */
@@ -96,15 +91,16 @@ async function load() {
     State: alert.over_at ? `${nameState(alert)} (severity: ${trouble.severity})` : nameState(alert),
     Time: formatPeriod(alert) + (alert.reopened_at ? `, fired again at ${formatTime(alert.reopened_at)}` : ""),
     "Alert rule": trouble.rule,
-    "Last affected exposure": makeExposureLink(trouble.exposure_id),
+    "Last affected exposure": trouble.exposure_id ? makeExposureLink(trouble.exposure_id) : "",
     Response: describeResponse(alert),
   };
-  find("#about").replaceChildren(
+  redraw(
+    find("#about"),
     ...Object.entries(facts)
       .filter(([, value]) => value)
       .map(makeRow),
   );
-  find("#buttons").replaceChildren(makeAlertButtons(alert));
+  redraw(find("#buttons"), makeAlertButtons(alert));
   showReadings(alert);
   await Promise.all([showPicture(trouble.exposure_id), showAnalysis(alert.request_id)]);
 }

@@ -6,7 +6,8 @@ import { boot, el, getJSON, setText } from "../shared/dom.js";
 import { find } from "../shared/find.js";
 import { startLive } from "../shared/live.js";
 import { namePerson } from "../shared/people.js";
-import { makeAlertList, makeChangeButton } from "../widgets/alert_list.js";
+import { redraw } from "../shared/redraw.js";
+import { makeAlertChangeButton, makeAlertList } from "../widgets/alert_list.js";
 import { makeAlertTimeline } from "../widgets/alert_timeline.js";
 import { chooseSound, chosenSound } from "../widgets/alertsound.js";
 import { describeNightState, STATE_NAMES } from "../widgets/night_state.js";
@@ -46,10 +47,11 @@ function showAlerts(alerts, night) {
     makeCount(nCalling, "not yet acknowledged", nCalling ? "bad" : null),
     makeCount(resolved.length, "resolved"),
   );
-  find("#timeline").replaceChildren(alerts.length ? makeAlertTimeline(alerts) : "");
-  find("#list").replaceChildren(firing.length ? makeAlertList(firing) : makeNote("No alert is firing."));
+  redraw(find("#timeline"), alerts.length ? makeAlertTimeline(alerts) : "");
+  redraw(find("#list"), firing.length ? makeAlertList(firing) : makeNote("No alert is firing."));
   find("#resolved").toggleAttribute("data-empty", !resolved.length);
-  find("#resolved").replaceChildren(
+  redraw(
+    find("#resolved"),
     resolved.length ? makeAlertList(resolved) : makeNote("No alert has been resolved this night."),
   );
 }
@@ -58,7 +60,7 @@ function showAlerts(alerts, night) {
 function makeSilenceRow({ id, matches, by, reason, ends_at: end }) {
   const details = el("p", { class: "dim" }, `${namePerson(by)}, until ${formatTime(end)} UTC`);
   const text = el("div", { class: "text" }, el("b", {}, nameProblem({ key: matches })), el("p", {}, reason), details);
-  return el("li", {}, text, makeChangeButton("End silence", "DELETE", `/api/silences/${id}`));
+  return el("li", {}, text, makeAlertChangeButton("End silence", "DELETE", `/api/silences/${id}`));
 }
 
 async function load() {
@@ -76,7 +78,7 @@ async function load() {
   );
   const rows = el("ul", { class: "alert-list" }, silences.map(makeSilenceRow));
   find("#silences").toggleAttribute("data-empty", !silences.length);
-  find("#silences").replaceChildren(silences.length ? rows : makeNote("Nothing is silenced."));
+  redraw(find("#silences"), silences.length ? rows : makeNote("Nothing is silenced."));
 }
 
 function showPermission() {

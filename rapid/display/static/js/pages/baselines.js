@@ -2,10 +2,12 @@
 
 import { change, showWho } from "../shared/access.js";
 import { el, getJSON } from "../shared/dom.js";
+import { makeExposureLink } from "../shared/exposure_names.js";
 import { find } from "../shared/find.js";
 import { day, number } from "../shared/format.js";
 import { startLive } from "../shared/live.js";
 import { namePerson } from "../shared/people.js";
+import { redraw } from "../shared/redraw.js";
 import { formatMinute } from "../shared/simulated_clock.js";
 import { askForChange } from "../widgets/change_dialog.js";
 
@@ -46,7 +48,8 @@ function showTable(selector, headings, rows, ifEmpty) {
   const makeCell = (cell) => el("td", { title: typeof cell === "string" ? cell : null }, cell);
   const head = headings.map((heading) => el("th", { scope: "col" }, heading));
   const body = rows.map((cells) => el("tr", {}, cells.map(makeCell)));
-  find(selector).replaceChildren(
+  redraw(
+    find(selector),
     rows.length ? el("thead", {}, el("tr", {}, head)) : "",
     el("tbody", {}, rows.length ? body : el("tr", {}, el("td", { class: "dim no-rows" }, ifEmpty))),
   );
@@ -58,7 +61,7 @@ function showTable(selector, headings, rows, ifEmpty) {
  */
 function makeForgetButton(subject, selection) {
   const onclick = () => {
-    const reason = el("input", { id: "forget-reason", maxlength: 500 });
+    const reason = el("input", { id: "forget-reason", name: "reason", maxlength: 500 });
     const send = () =>
       change("POST", "/api/baselines/forgotten", { ...selection, reason: reason.value }).then(live.later);
     askForChange({
@@ -105,7 +108,7 @@ function showFields(fields) {
     nameSetup(row),
     row.n_clear ? `${formatDimming(row.clear_dimming_mag)}, from ${count(row.n_clear, "exposure")}` : "—",
     String(row.n_exposures),
-    el("a", { href: `/exposure/${row.reference}` }, String(row.reference)),
+    makeExposureLink(row.reference),
     day(row.last_day_obs),
     makeForgetButton(`the field ${row.target ?? row.reference} in ${nameSetup(row)}`, { field: String(row.reference) }),
   ]);
@@ -149,8 +152,9 @@ function showForgotten(entries) {
   showTable("#forgotten", ["Field or night", "Exposures", "By", "Reason", "Action"], rows, "Nothing is forgotten.");
 }
 
-async function load() {
-  const learned = await getJSON(`/api/baselines?${new URLSearchParams({ target: search.value })}`);
+/** @param {AbortSignal} signal */
+async function load(signal) {
+  const learned = await getJSON(`/api/baselines?${new URLSearchParams({ target: search.value })}`, { signal });
   showConfigurations(learned.configurations);
   showFields(learned.fields);
   showNights(learned.nights, learned.configurations);
@@ -162,6 +166,6 @@ const later = () => live.later();
 /** @param {{exposures: {products: ?object}[]}} message */
 const onExposures = ({ exposures }) => !document.hidden && exposures.some((update) => update.products) && later();
 const live = startLive({ anew: load, on: { log: later, exclusions: later, exposures: onExposures } });
-search.addEventListener("input", later);
+search.addEventListener("input", live.later.now);
 document.addEventListener("visibilitychange", () => document.hidden || later());
 showWho();

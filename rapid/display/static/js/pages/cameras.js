@@ -1,18 +1,24 @@
 // The page of all cameras, with the newest picture of each, its verdict and its age.
 
+import { redraw } from "../shared/redraw.js";
 import { $, el, elsewhere, getJSON } from "../shared/dom.js";
 import { day, markOf, span, utcMs } from "../shared/format.js";
+import { STALE_WORDS } from "../widgets/currency.js";
 import { tooOld } from "../widgets/imageage.js";
 import { STATE_NAMES } from "../widgets/night_state.js";
 import { startLive } from "../shared/live.js";
 
 function card(one) {
   const now = Date.now() + live.stream.offsetMs;
-  const age = one.gathered_at ? `${span(now - utcMs(one.gathered_at))} ago` : "";
+  const arrival = one.last && one.last.exposure_id === one.exposure_id ? one.last.at : one.gathered_at;
+  const age = arrival ? `${span(now - utcMs(arrival))} ago` : "";
   const old = tooOld(one.last, now);
   if (old && one.night_state !== "observing") Object.assign(old, { mark: "quiet", word: STATE_NAMES[one.night_state] });
-  const [mark, { word }] = [old?.mark ?? markOf(one.headline), old ?? one.headline];
-  const reason = [old && `The last exposure ${old.was}.`, one.headline.reason].filter(Boolean).join(" ");
+  const isLost = document.body.dataset.link === "lost";
+  const why = isLost ? "offline" : { waiting: "waiting", stopped: "stopped", unknown: "offline" }[one.current?.currency];
+  const stale = old ?? (why && { mark: "quiet", word: STALE_WORDS[why], was: `was ${one.headline.word.toLowerCase()}` });
+  const [mark, { word }] = [stale?.mark ?? markOf(one.headline), stale ?? one.headline];
+  const reason = [!old && why && one.current?.currency_note, stale && `The last exposure ${stale.was}.`, one.headline.reason].filter(Boolean).join(" ");
   const name = el("h2", { class: "subhead" }, one.address ? el("a", { href: elsewhere(one.address) }, one.camera) : one.camera);
   return el("section", { class: "panel camera", "data-mark": mark, "aria-label": one.camera }, name,
     el("strong", { class: "word mark", "data-mark": mark }, word), el("p", {}, reason),
@@ -20,8 +26,13 @@ function card(one) {
     el("p", { class: "dim" }, one.exposure_id ? `${day(one.day_obs)} ${one.short_name}, ${age}` : ""));
 }
 
+let states = [];
+const show = () => redraw($("#cameras"), ...states.map(card));
+new MutationObserver(([{ oldValue }]) => oldValue !== document.body.dataset.link && show()).observe(document.body, { attributeFilter: ["data-link"], attributeOldValue: true });
+
 async function load() {
-  $("#cameras").replaceChildren(...(await getJSON("/api/cameras")).map(card));
+  states = await getJSON("/api/cameras");
+  show();
 }
 
 // Other cameras have their own events, so load their data at each heartbeat of this stream, every few seconds.

@@ -1,5 +1,10 @@
 // The page of campaigns: list, progress and outcome; resume, cancel and start campaigns.
 
+import { makeChangeButton } from "../shared/controls.js";
+import { makeExposureLink } from "../shared/exposure_names.js";
+import { followJobWaits } from "../shared/job_waits.js";
+import { loadPanel } from "../shared/panel_loader.js";
+import { redraw } from "../shared/redraw.js";
 import { change, showWho } from "../shared/access.js";
 import { tellUnknown } from "../shared/addressvalues.js";
 import { CampaignForm } from "../widgets/campaignform.js";
@@ -19,6 +24,7 @@ let campaigns = [];
 let chosen = new URLSearchParams(location.search).get("run");
 let detail = null; // the chosen campaign, with the missing detectors of its exposures
 const reports = new Reports(data);
+const makeWaitNote = followJobWaits(() => campaigns.some(({ state }) => state === "running"), show);
 const counted = (n) => `${n} ${n === 1 ? "CCD" : "CCDs"}`;
 const isOver = (one) => FINAL.includes(one.state);
 const range = ({ first, last }, shown = String) => (first === last ? shown(first) : `${shown(first)} – ${shown(last)}`);
@@ -45,9 +51,9 @@ function bar({ progress, state }) {
   ];
 }
 
-function outcome({ error, answer }) {
+function outcome({ error, answer, state }) {
   if (error) return error.message;
-  if (!answer) return "";
+  if (!answer) return state === "running" ? makeWaitNote() : "";
   return `${answer.n_done} of ${pluralize(answer.n_exposures, "exposure")} complete, ${pluralize(answer.n_results, "result")}${answer.n_failed ? `, ${counted(answer.n_failed)} without a result` : ""}`;
 }
 
@@ -57,15 +63,13 @@ function show() {
   const open = campaigns.filter((one) => !isOver(one));
   setText($("#summary"), `${open.length} open`);
   $("#state-cards").replaceChildren(...makeStateCards(campaigns));
-  const focused = document.activeElement?.closest?.("#campaigns tr")?.dataset.run;
-  $("#campaigns").replaceChildren(
+  redraw($("#campaigns"),
     el("thead", {}, el("tr", {}, HEADS.map((title) => el("th", { scope: "col" }, title)))),
     el("tbody", {}, campaigns.length ? campaigns.map((one) => el("tr", { "data-run": one.run, "aria-selected": String(one.run === chosen) },
       el("td", {}, el("button", { type: "button", class: "plain", "aria-label": `Show ${one.run}`, onclick: () => choose(one.run === chosen ? null : one.run) }, el("span", { class: "state", "data-state": SIGN[one.state] }, one.state))),
       el("td", { class: "wrap" }, el("b", {}, one.run), one.label && one.label !== `campaign ${one.run}` ? ` ${one.label}` : "", el("div", { class: "dim" }, words(one))),
       el("td", {}, bar(one)), el("td", { class: "wrap" }, outcome(one)),
-      el("td", {}, one.asked_by || DASH), el("td", {}, begun(one)))) : el("tr", {}, el("td", { colspan: HEADS.length, class: "dim" }, "No campaigns yet."))));
-  if (focused) $(`#campaigns tr[data-run="${CSS.escape(focused)}"] button`)?.focus();
+      el("td", { class: "author" }, one.asked_by || DASH), el("td", {}, begun(one)))) : el("tr", {}, el("td", { colspan: HEADS.length, class: "dim" }, "No campaigns yet."))));
   reports.offer(campaigns.map((one) => one.run));
   showChosen();
 }
@@ -83,11 +87,11 @@ function showChosen() {
   if (!one) return;
   const missing = Object.entries((detail?.request_id === one.request_id ? detail.answer?.not_done : null) ?? {});
   const line = (name, value) => el("tr", {}, el("td", {}, name), el("td", {}, value));
-  box.replaceChildren(
+  redraw(box,
     el("header", {}, el("h2", { class: "subhead" }, one.run), el("span", { class: "state", "data-state": SIGN[one.state] }, one.state), el("span", { class: "dim" }, words(one)),
       el("span", { class: "push buttons" },
-        isOver(one) ? el("button", { type: "button", id: "resume", title: "Keep the results and retry the failed jobs", onclick: () => act("POST", `/api/campaigns/${one.run}/resume`) }, "Resume")
-          : el("button", { type: "button", id: "cancel", title: "Start no more jobs. You can resume the campaign later.", onclick: () => act("DELETE", `/api/campaigns/${one.run}`) }, "Cancel"),
+        isOver(one) ? makeChangeButton("Resume", () => act("POST", `/api/campaigns/${one.run}/resume`), { id: "resume", title: "Keep the results and retry the failed jobs" })
+          : makeChangeButton("Cancel", () => act("DELETE", `/api/campaigns/${one.run}`), { id: "cancel", title: "Start no more jobs. You can resume the campaign later." }),
         el("button", { type: "button", id: "show-holes", onclick: () => reports.holesOf(one.run) }, "Missing results"),
         el("button", { type: "button", id: "show-compare", onclick: () => reports.compareWith(one.selection.of, one.run) }, "Compare"))),
     el("div", { class: "counts" },
@@ -106,7 +110,7 @@ function showChosen() {
 /** "2026112000012 quicklook", with a link to the exposure's page. */
 function placed(where) {
   const [id, ...rest] = where.split(" ");
-  return el("span", {}, el("a", { href: `/exposure/${id}` }, id), ` ${rest.join(" ")}`);
+  return el("span", {}, makeExposureLink(Number(id)), ` ${rest.join(" ")}`);
 }
 
 async function choose(run) {
@@ -115,30 +119,21 @@ async function choose(run) {
   history.replaceState(null, "", run ? `?run=${encodeURIComponent(run)}` : location.pathname);
   show();
   if (run) reports.choose(run);
-  await loadDetail();
+  await detailLoader.now();
+  if (run) $("#chosen").scrollIntoView({ block: "nearest" });
 }
 
-async function loadDetail() {
+const detailLoader = loadPanel("the campaign", loadDetail);
+
+async function loadDetail(signal) {
   const run = chosen;
   const one = campaigns.find((each) => each.run === run);
   if (!one?.answer || detail?.request_id === one.request_id) return;
-  const found = await getJSON(`/api/campaigns/${encodeURIComponent(run)}`);
-  if (run !== chosen) return;
-  detail = found;
+  detail = await getJSON(`/api/campaigns/${encodeURIComponent(run)}`, { signal });
   showChosen();
 }
 
-async function act(method, url) {
-  const box = $("#page-error");
-  try {
-    const answer = await change(method, url);
-    box.hidden = true;
-    put(answer);
-  } catch (error) {
-    box.hidden = false;
-    setText(box, error.message);
-  }
-}
+const act = async (method, url) => put(await change(method, url));
 
 function put(one) {
   campaigns = [one, ...campaigns.filter(({ run }) => run !== one.run)];
@@ -149,7 +144,7 @@ async function load() {
   campaigns = (await getJSON("/api/campaigns")).campaigns;
   tellUnknown("run", new URLSearchParams(location.search).get("run"), campaigns.map(({ run }) => run));
   show();
-  await loadDetail();
+  await detailLoader.now();
 }
 
 new CampaignForm($("#form"), data, {

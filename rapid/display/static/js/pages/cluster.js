@@ -1,11 +1,13 @@
 // The page of the cluster: workers, queues, times, failures and orders. Orders need a token and are logged.
 
+import { redraw } from "../shared/redraw.js";
 import { change, showWho } from "../shared/access.js";
 import { $, boot, el, getJSON, setText } from "../shared/dom.js";
 import { setOptions } from "../shared/options.js";
 import { clock, DASH, number, span, utcMs } from "../shared/format.js";
-import { gently, startLive } from "../shared/live.js";
-import { ask } from "../shared/orders.js";
+import { startLive } from "../shared/live.js";
+import { loadPanel } from "../shared/panel_loader.js";
+import { askForReason } from "../widgets/change_dialog.js";
 import { latencyBar } from "../widgets/latency_bar.js";
 import { CONDITIONS, WorkPlane } from "../widgets/workplane.js";
 import { sourceTitle } from "../shared/stream.js";
@@ -20,28 +22,17 @@ const state = (name, word) => el("span", { class: "state", "data-state": name },
 
 function fill(selector, heads, lines, empty) {
   $(selector).toggleAttribute("data-empty", !lines.length);
-  $(selector).replaceChildren(
+  redraw($(selector),
     el("thead", {}, el("tr", {}, heads.map(([title, kind]) => (title ? el("th", { scope: "col", class: kind ?? "" }, title) : el("td"))))),
     el("tbody", {}, lines.length ? lines.map(({ cells, ...more }) => el("tr", more, cells.map((value, at) => el("td", { class: heads[at][1] ?? "", title: typeof value === "string" ? value : null }, value ?? DASH)))) : el("tr", {}, el("td", { colspan: heads.length, class: "dim" }, empty))));
 }
 
 const row = (...cells) => ({ cells });
+const keyedRow = (key, ...cells) => ({ cells, "data-key": key });
 
 // ---- orders -----------------------------------------------------------------------------------
 
-async function order(body, question) {
-  const reason = await ask(question);
-  if (reason === null) return;
-  const box = $("#order-error");
-  box.hidden = true;
-  try {
-    await change("POST", "/api/cluster/orders", { ...body, reason });
-    await load();
-  } catch (error) {
-    box.hidden = false;
-    setText(box, error.message);
-  }
-}
+const order = (body, question) => askForReason(question, (reason) => change("POST", "/api/cluster/orders", { ...body, reason }).then(() => { viewLater.now(); }));
 
 function showOrders() {
   const pools = view.queues.map((queue) => queue.pool);
@@ -50,7 +41,7 @@ function showOrders() {
   if (!$("#scaling").contains(document.activeElement)) showScaling();
   const words = { waiting: ["waiting", "waiting"], done: ["done", "done"], failed: ["failed", "failed"], expired: ["expired", "expired"] };
   const what = { restart_workers: "restart workers", restart_worker: "restart worker", retry: "retry", discard: "discard", scale: "scale" };
-  fill("#orders", [["Time (UTC)"], ["Command"], ["State"], ["By"], ["Outcome"]],
+  fill("#orders", [["Time (UTC)"], ["Command"], ["State"], ["By"], ["Outcome", "wrap"]],
     view.orders.map((one) => row(clock(utcMs(one.created_at)), `${what[one.kind]} ${one.target || (one.kind === "restart_workers" ? "of all pools" : "")}${one.value ? ` to ${one.value}` : ""}`, state(...words[one.state]), one.author, [one.outcome, one.reason && `(${one.reason})`].filter(Boolean).join(" "))),
     "No commands yet");
 }
@@ -81,7 +72,7 @@ function showCounts() {
   const total = (key) => view.queues.reduce((sum, queue) => sum + queue[key], 0);
   const count = (title, value, note, mood) => el("div", { "data-state": mood ?? null }, el("h2", {}, title), el("b", {}, String(value)), el("span", { class: "dim" }, note ?? ""));
   const by = (name) => view.workers.filter((worker) => worker.condition === name).length;
-  $("#counts").replaceChildren(
+  redraw($("#counts"),
     count("Workers", view.workers.length, CONDITIONS.filter(by).map((name) => `${by(name)} ${name === "free" ? "idle" : name}`).join(", ") || "nothing will be processed", by("missing") || !view.workers.length ? "bad" : null),
     count("Running", view.running, "jobs"), count("Queued", total("current"), "jobs, newest exposure"), count("Backlog", total("backlog"), "jobs, older exposures"),
     count("To be retried", view.delayed, "jobs, after an error"), count("Summaries", view.gathers_running, `being made, ${view.gathers_due} waiting`), count("Failed", view.n_dead_letters, "jobs, after all retries", view.n_dead_letters ? "warn" : null),
@@ -117,7 +108,7 @@ function showWorkers() {
 function showLetters() {
   setText($("#n-letters"), view.n_dead_letters > view.dead_letters.length ? `${view.dead_letters.length} of ${view.n_dead_letters}` : String(view.n_dead_letters));
   fill("#letters", [["Time (UTC)"], ["Job"], ["Reason", "wrap"], ["Attempts", "num"], [""]],
-    view.dead_letters.map((letter) => row(clock(utcMs(letter.at)),
+    view.dead_letters.map((letter) => keyedRow(letter.job_id, clock(utcMs(letter.at)),
       el("a", { href: `/exposure/${letter.exposure_id}${letter.detector === null ? "" : `?detector=${letter.detector}`}` }, letter.job_id), `${letter.message} (${letter.code})`, String(letter.attempts),
       el("span", {}, el("button", { type: "button", "aria-label": `Retry ${letter.job_id}`, onclick: () => order({ kind: "retry", target: letter.job_id }, `Queue ${letter.job_id} again?`) }, "Retry…"),
         el("button", { type: "button", "aria-label": `Discard ${letter.job_id}`, onclick: () => order({ kind: "discard", target: letter.job_id }, `Discard ${letter.job_id} permanently?`) }, "Discard…")))), "No job has failed");
@@ -146,7 +137,7 @@ function showPublish() {
   const text = JSON.stringify([dead, troubles]);
   if ($("#publish-dead").dataset.text === text) return;
   $("#publish-dead").dataset.text = text;
-  $("#publish-dead").replaceChildren(...(lines.length ? [el("details", {}, el("summary", {}, `${dead.length} failed, ${troubles.length} error${troubles.length === 1 ? "" : "s"}`), ...lines)] : []));
+  redraw($("#publish-dead"), ...(lines.length ? [el("details", {}, el("summary", {}, `${dead.length} failed, ${troubles.length} error${troubles.length === 1 ? "" : "s"}`), ...lines)] : []));
 }
 
 function showSourceTable(sources) {
@@ -168,7 +159,7 @@ async function loadFailures() {
   const { failures } = await getJSON("/api/failures");
   setText($("#n-failures"), String(failures.length));
   $("#failures").toggleAttribute("data-empty", !failures.length);
-  $("#failures").replaceChildren(...(failures.length ? failures.map((failure) => el("details", {},
+  redraw($("#failures"), ...(failures.length ? failures.map((failure) => el("details", { "data-key": failure.job_id },
     el("summary", {}, el("span", { class: "state", "data-state": "failed" }, failure.job_id), ` ${failure.message} `, el("span", { class: "dim" }, failure.code)),
     failure.exposure_id ? el("a", { href: `/exposure/${failure.exposure_id}${failure.detector === null ? "" : `?detector=${failure.detector}`}` }, "Open the exposure") : "",
     el("pre", { tabindex: 0 }, failure.traceback ?? "no traceback was kept"))) : [el("p", { class: "dim" }, "No job has failed.")]));
@@ -178,24 +169,20 @@ async function loadQuarantine() {
   const { records } = await getJSON("/api/quarantine");
   setText($("#n-quarantine"), String(records.length));
   fill("#quarantine", [["Time (UTC)"], ["Reason", "wrap"], ["Error code"], ["Size", "num"], ["File"]],
-    records.map((record) => row(clock(utcMs(record.quarantined_at)), record.reason, record.code, record.size_bytes === null ? DASH : `${record.size_bytes} B`, el("span", { class: "mono" }, record.uri))), "No raws are quarantined.");
+    records.map((record) => keyedRow(record.uri, clock(utcMs(record.quarantined_at)), record.reason, record.code, record.size_bytes === null ? DASH : `${record.size_bytes} B`, el("span", { class: "mono" }, record.uri))), "No raws are quarantined.");
 }
 
 $("#restart-pool").addEventListener("click", () => {
   const pool = $("#pool").value;
   order({ kind: "restart_workers", target: pool }, pool ? `Restart every worker of ${pool}?` : "Restart every worker?");
 });
-const complain = (error) => {
-  const box = $("#page-error");
-  box.hidden = false;
-  setText(box, error.message);
-};
-const failuresLater = gently(loadFailures, complain);
-const quarantineLater = gently(loadQuarantine, complain);
+const failuresLater = loadPanel("the failed jobs", loadFailures);
+const quarantineLater = loadPanel("the quarantined raws", loadQuarantine);
+const viewLater = loadPanel("the workers", load);
 let isFirstLoad = true;
 const live = startLive({
   anew: async () => {
-    await Promise.all([load(), loadFailures(), loadQuarantine()]);
+    await Promise.all([viewLater.now(), failuresLater.now(), quarantineLater.now()]);
     const { sources } = await getJSON("/api/status");
     showSourceTable(sources);
     // The tables above a linked panel have grown since the browser scrolled to it.
@@ -215,10 +202,6 @@ const live = startLive({
   },
   beats: () => viewLater(),
 });
-const viewLater = gently(async () => {
-  await load();
-  $("#page-error").hidden = true;
-}, complain);
 live.stream.handlers.sources = ((shown) => (message) => {
   shown(message);
   showSourceTable(message.sources);

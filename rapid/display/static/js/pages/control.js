@@ -1,15 +1,20 @@
 // The control page: settings for the next exposure, the selected detectors, and exclusions.
 
-import { change, clearErrors, showError, showWho } from "../shared/access.js";
+import { redraw } from "../shared/redraw.js";
+import { onSubmit } from "../shared/controls.js";
+import { makeFieldError } from "../shared/form_errors.js";
+import { mountControlHistory } from "../widgets/control_history.js";
+import { change, showWho } from "../shared/access.js";
+import { askForChange } from "../widgets/change_dialog.js";
 import { ControlForm } from "../widgets/controlform.js";
 import { $, boot, el, getJSON, setText } from "../shared/dom.js";
 import { ExclusionPanel } from "../widgets/exclusions.js";
-import { clock, DASH } from "../shared/format.js";
+import { clock } from "../shared/format.js";
 import { PaintPlane } from "../widgets/paintplane.js";
-import { gently } from "../shared/live.js";
+import { loadPanel } from "../shared/panel_loader.js";
 import { startShell } from "../shared/shell.js";
 import { LiveStream, showSources } from "../shared/stream.js";
-import { changeSourceTitle, pluralize } from "../shared/titles.js";
+import { pluralize } from "../shared/titles.js";
 import { toNightTime } from "../shared/simulated_clock.js";
 
 const data = boot();
@@ -21,7 +26,7 @@ const drawing = () => [...(drawn ?? preview.detectors)];
 
 const plane = new PaintPlane($("#plane"), camera, { onPaint: painted, onChoose: (id) => { setMode("exclude"); exclusions.toggle(id); } });
 const exclusions = new ExclusionPanel(camera, plane, { onChange: () => describe() });
-const form = new ControlForm($("#form"), data, { onPattern: (text) => showPattern(text), onApply: apply });
+const form = new ControlForm($("#form"), data, { onPattern: (text) => showPattern(text), onApply: apply, onEdit: () => showPhases() });
 
 // ---- modes of the focal plane ---------------------------------------------------------------------
 
@@ -56,29 +61,30 @@ function describe() {
 
 // ---- the pattern, as the server understands it ---------------------------------------------------
 
-let asked = 0;
+let typed = { text: "", phase: 0 };
+
+const previewLoader = loadPanel("the CCDs of the pattern", async (signal) => {
+  const { text, phase } = typed;
+  try {
+    preview = { ...(await getJSON(`/api/patterns?expression=${encodeURIComponent(text)}&phase=${phase}`, { signal })), text };
+    form.patternIsGood();
+  } catch (error) {
+    if (signal.aborted || error.isTemporary) throw error;
+    preview = { detectors: [], phases: 1, phase: 0, text };
+    form.patternIsBad(error.message.replace(/^expression: /, ""));
+  }
+  if (plane.mode !== "draw" || !drawn) plane.select(preview.detectors);
+  if (plane.mode === "draw") showDrawing();
+  showPhases();
+  describe();
+});
+
 let wait = null;
 
 function showPattern(text, phase = 0) {
+  typed = { text, phase };
   clearTimeout(wait);
-  // Send one query when typing pauses, and ignore outdated answers.
-  wait = setTimeout(async () => {
-    const mine = (asked += 1);
-    try {
-      const found = await getJSON(`/api/patterns?expression=${encodeURIComponent(text)}&phase=${phase}`);
-      if (mine !== asked) return;
-      preview = { ...found, text };
-      form.patternIsGood(found);
-    } catch (error) {
-      if (mine !== asked) return;
-      preview = { detectors: [], phases: 1, phase: 0, text };
-      form.patternIsBad(error.message.replace(/^expression: /, ""));
-    }
-    if (plane.mode !== "draw" || !drawn) plane.select(preview.detectors);
-    if (plane.mode === "draw") showDrawing();
-    showPhases();
-    describe();
-  }, phase || !text ? 0 : 150);
+  wait = setTimeout(previewLoader.now, phase || !text ? 0 : 150); // One query is sent when typing pauses.
 }
 
 function showPhases() {
@@ -89,13 +95,16 @@ function showPhases() {
   const label = n > 1 ? el("span", { class: "dim" }, "set of CCDs") : el("span", { class: "dim" }, "This pattern selects the same CCDs in every exposure.");
   const group = el("div", { class: "segments", role: "group", "aria-label": "Phase", id: "phases" }, buttons);
   const hint = n > 1 && form.value("visit_mode") === "constant" ? el("span", { class: "dim" }, "Only set 0 is used, because the alternation is “constant”.") : null;
-  $("#tools-preview").replaceChildren(label, ...(n > 1 ? [group] : []), ...(hint ? [hint] : []));
+  if (preview.text !== undefined) redraw($("#tools-preview"), label, ...(n > 1 ? [group] : []), ...(hint ? [hint] : []));
   if (plane.mode !== "draw") setText($("#expression"), preview.expression ?? "");
 }
 
 // ---- drawing -------------------------------------------------------------------------------------
 
-let inWords = null;
+const drawingLoader = loadPanel("the drawn pattern", async (signal) => {
+  const found = drawing().length ? await getJSON(`/api/patterns/drawn?detectors=${drawing().join(",")}`, { signal }) : null;
+  if (plane.mode === "draw") setText($("#expression"), found?.expression ?? "click or drag over CCDs to draw");
+});
 
 function painted() {
   drawn = plane.selected;
@@ -105,42 +114,43 @@ function painted() {
 function showDrawing() {
   describe();
   for (const button of [$("#save"), $("#save-use")]) button.disabled = !drawing().length;
-  clearTimeout(inWords);
-  if (!drawing().length) {
-    setText($("#expression"), "click or drag over CCDs to draw");
-    return;
-  }
-  inWords = setTimeout(async () => {
-    try {
-      const found = await getJSON(`/api/patterns/drawn?detectors=${drawing().join(",")}`);
-      if (plane.mode === "draw") setText($("#expression"), found.expression);
-    } catch (error) {
-      setText($("#expression"), error.message);
-    }
-  }, 120);
+  drawingLoader();
+}
+
+/** The saved patterns that the settings use, also through other saved patterns. */
+function listPatternsInUse() {
+  const { pattern, patterns = {}, shedding } = control.state;
+  const wordsOf = (text) => text.toLowerCase().split(/\W+/).filter((word) => Object.hasOwn(patterns, word));
+  const names = new Set([pattern, ...(shedding?.ladder ?? [])].flatMap(wordsOf));
+  for (const name of names) for (const other of wordsOf(patterns[name])) names.add(other);
+  return names;
+}
+
+function refuseOnlyExcluded(detectors, field) {
+  if (detectors.length && detectors.every((id) => plane.off.has(id))) throw makeFieldError(field, "All of these CCDs are excluded, so nothing would be processed.");
 }
 
 async function save(use) {
-  const box = $("#save-form");
-  clearErrors(box);
   const name = $("#save-name").value.trim();
-  const complain = (message, field = "name") => showError(box, { message, field }, $("#save-error"));
-  if (!name) return complain("a name is needed");
-  try {
-    const { expression } = await getJSON(`/api/patterns/drawn?detectors=${drawing().join(",")}`);
+  if (!name) throw makeFieldError("name", "A name is needed.");
+  const isInUse = listPatternsInUse().has(name);
+  if (use || isInUse) refuseOnlyExcluded(drawing(), "name");
+  const { expression } = await getJSON(`/api/patterns/drawn?detectors=${drawing().join(",")}`);
+  const send = async () => {
     // Send one change, so that the saved pattern and the pattern in force are the same.
     const patch = { patterns: { [name]: expression }, ...(use ? { pattern: name } : {}) };
-    showControl(await change("PATCH", `/api/control?reason=${encodeURIComponent("drawn on the focal plane")}`, patch));
-    form.say(use ? `${name} is now active` : `${name} is saved`);
-    await showLog();
-    if (use) {
-      setMode("preview");
-      form.reset();
-    }
-  } catch (error) {
     // For an invalid name the message is enough; a position in it would refer to the field above.
-    complain(error.message.replace(/^patterns(\.[^:]*)?: /, "").replace(/, at column \d+[^]*$/, ""));
-  }
+    const refuse = (error) => Promise.reject(makeFieldError("name", error.message.replace(/^patterns(\.[^:]*)?: /, "").replace(/, at column \d+[^]*$/, "")));
+    showControl(await change("PATCH", `/api/control?reason=${encodeURIComponent("drawn on the focal plane")}`, patch).catch(refuse));
+    form.say(use ? `${name} is now active` : `${name} is saved`);
+    if (!use) return;
+    setMode("preview");
+    form.usePattern(name);
+  };
+  const saved = control.state.patterns ?? {};
+  if (!Object.hasOwn(saved, name) || saved[name] === expression) return send();
+  const note = `It is now ${saved[name]}.${isInUse ? " It is in use, so the next exposure is processed by the new drawing." : ""} The audit log can undo this.`;
+  askForChange({ title: `Replace the pattern ${name}?`, note, fields: [], actions: [["Replace", send]] });
 }
 
 function paintAll(ids) {
@@ -159,54 +169,28 @@ function showControl(document_) {
 }
 
 async function apply(patch, reason) {
+  if (patch.pattern && patch.pattern === preview.text?.trim() && preview.phases === 1) refuseOnlyExcluded(preview.detectors, "pattern");
   const document_ = await change("PATCH", `/api/control?reason=${encodeURIComponent(reason)}`, patch, { "If-Match": `"${control.version}"` });
   form.reset();
   showControl(document_);
-  await showLog();
 }
 
-const load = gently(async () => {
+const load = loadPanel("the settings", async () => {
   const [document_, patterns] = await Promise.all([getJSON("/api/control"), getJSON("/api/patterns")]);
   form.offerPatterns(patterns);
   showControl(document_);
   $("#load-error").hidden = true;
-  await showLog();
-}, (error) => {
+}, { onError: (error) => {
   setText($("#load-error"), `The settings cannot be read: ${error.message}`);
   $("#load-error").hidden = false;
-}).now;
+} }).now;
 
-async function forget(name) {
-  try {
-    showControl(await change("DELETE", `/api/control/patterns/${encodeURIComponent(name)}`));
-    form.say(`${name} is deleted`);
-    form.offerPatterns(await getJSON("/api/patterns"));
-    await showLog();
-  } catch (error) {
-    form.say(error.message, true);
-  }
-}
-form.onForget = forget;
-
-const word = (value) => (value === null || value === undefined ? DASH : typeof value === "object" ? JSON.stringify(value) : String(value));
-
-async function showLog() {
-  let entries;
-  try {
-    entries = await getJSON("/api/control/history?limit=200");
-  } catch {
-    return; // the error about the control state is shown already
-  }
-  setText($("#n-log"), entries.length ? `${entries.length} ${entries.length === 1 ? "change" : "changes"}` : "");
-  $("#log").replaceChildren(
-    el("thead", {}, el("tr", {}, ["Version", "Time (UTC)", "Author", "Source", "Change", "Reason"].map((title, at) => el("th", { class: at ? "" : "num" }, title)))),
-    el("tbody", {}, entries.length ? entries.map((entry) => el("tr", {},
-      el("td", { class: "num" }, String(entry.version)),
-      el("td", {}, `${new Date(toNightTime(entry.changed_ms)).toISOString().slice(0, 10)} ${clock(entry.changed_ms)}`),
-      el("td", {}, entry.changed_by), el("td", {}, changeSourceTitle(entry.door)),
-      el("td", { class: "changes" }, Object.keys({ ...entry.before, ...entry.after }).map((field) => el("div", {}, el("span", { class: "dim", title: field }, `${form.titleOf(field)} `), `${word(entry.before[field])} → `, el("b", {}, word(entry.after[field]))))),
-      el("td", {}, entry.reason))) : el("tr", {}, el("td", { colspan: 6, class: "dim" }, "Nothing has been changed yet: the defaults apply."))));
-}
+form.onForget = async (name) => {
+  showControl(await change("DELETE", `/api/control/patterns/${encodeURIComponent(name)}`));
+  form.say(`${name} is deleted. The audit log can undo this.`);
+  load();
+};
+mountControlHistory((path) => form.titleOf(path));
 
 // ---- wiring --------------------------------------------------------------------------------------
 
@@ -222,10 +206,7 @@ const ids = (keep) => camera.detectors.filter((place) => place.purpose === "SCIE
 $("#draw-all").addEventListener("click", () => paintAll(ids(() => true)));
 $("#draw-none").addEventListener("click", () => paintAll([]));
 $("#draw-invert").addEventListener("click", () => paintAll(ids((id) => !plane.selected.has(id))));
-$("#save-form").addEventListener("submit", (event) => {
-  event.preventDefault();
-  save(event.submitter?.value === "use");
-});
+onSubmit($("#save-form"), (button) => save(button.value === "use"));
 
 /** Mark the CCDs that are faulty in the newest exposure with a verdict. */
 let faultsOf = 0;
@@ -255,7 +236,7 @@ stream = new LiveStream({
       if (message.exposures.some((one) => one.is_new)) exclusions.load().then(describe);
     },
     sources: (message) => showSources(message.sources),
-    reset: gently(async () => {
+    reset: loadPanel("the settings", async () => {
       const now = await getJSON("/api/now");
       await refresh();
       stream.resumeAfter(now.as_of);

@@ -1,6 +1,7 @@
 // One exposure: mosaic, metric maps, every detector, versions, timings, failures.
 
-import { $, boot, el, getJSON, go, setText } from "../shared/dom.js";
+import { redraw } from "../shared/redraw.js";
+import { $, below, boot, el, getJSON, go, setText } from "../shared/dom.js";
 import { mountComments } from "../widgets/comments.js";
 import { showDetector } from "../widgets/detector.js";
 import { drawFailures } from "../widgets/failures.js";
@@ -19,20 +20,17 @@ import { PsfPanel } from "../widgets/psfpanel.js";
 import { startReprocess } from "../widgets/reprocess.js";
 import { ScaleBar } from "../widgets/scale.js";
 import { mountFlatLabel } from "../widgets/flat_label.js";
-import { currentHeadline, isOutdated } from "../shared/advice.js";
-import { withOverride } from "../shared/override.js";
 import { makeActions } from "../widgets/verdict_actions.js";
 import { stateOf } from "../widgets/tiles.js";
-import { gently } from "../shared/live.js";
+import { loadPanel } from "../shared/panel_loader.js";
 import { startShell } from "../shared/shell.js";
 import { LiveStream, showSources } from "../shared/stream.js";
 import { summaryNumbers } from "../widgets/summarynumbers.js";
-import { evidence, markOutdated, showVerdict } from "../widgets/verdict.js";
+import { evidence, showVerdict } from "../widgets/verdict.js";
 import { PICTURE_KEYS } from "../viewer/keys.js";
 import { Viewer } from "../viewer/viewer.js";
 import { describeMetric, detectorStateTitle, fieldTitle, pluralize, productTitle, stepTitle } from "../shared/titles.js";
-import { asHistory } from "../widgets/currency.js";
-import { isEarlier } from "../widgets/imageage.js";
+import { describeCurrency } from "../widgets/currency.js";
 import { showSpectrum } from "../widgets/spectrum_panel.js";
 
 const data = boot();
@@ -41,7 +39,7 @@ const id = data.view.row.exposure_id;
 let view = data.view;
 let sort = { key: "detector", down: false };
 let opened = null;
-let observed = {}; // the observers' verdict
+let offsetMs = () => 0;
 
 const scaleBar = new ScaleBar($("#scale"));
 const plane = new FocalPlane($("#plane"), camera, { onPick: open, onScale: (...args) => scaleBar.show(...args) });
@@ -57,13 +55,14 @@ const gantt = new Gantt($("#gantt"), { onPick: open });
 
 const labelFlat = mountFlatLabel($("#kinds [value=post_isr]"));
 
+const showBanner = () => showVerdict(view.row.current.headline, null, view.row, describeCurrency(view.row, Date.now() + offsetMs()));
+
 function showOverview() {
   labelFlat(view);
   const { row } = view;
-  const headline = withOverride(currentHeadline(row), observed[id]);
-  showVerdict(headline, null, row, isEarlier(row) ? asHistory() : null);
-  markOutdated(row);
-  showObserver(row, observed);
+  const { headline } = row.current;
+  showBanner();
+  showObserver(row);
   const count = (title, value, unit, why, state) => el("div", { title: why, "data-state": state }, el("h2", {}, title), el("b", {}, value, unit && el("small", {}, ` ${unit}`)));
   const tiles = camera.tiles[row.is_sky ? "sky" : "calibration"];
   const numbers = tiles.map((tile) => [tile, tile.keys.map((key) => row.metrics[key]).find((value) => typeof value === "number")])
@@ -79,9 +78,9 @@ function showOverview() {
 async function showEvidence() {
   const found = await getJSON(`/api/exposures/${id}/verdict`);
   $("#renewing").hidden = !found.is_renewing;
-  $("#evidence").replaceChildren(...evidence(found, { row: view.row, isFolded: !isEvidenceChosen, goals: camera.goals }));
+  redraw($("#evidence"), ...evidence(found, { row: view.row, isFolded: !isEvidenceChosen, goals: camera.goals }));
   if (!isEvidenceChosen) $("#evidence").hidden = !found.verdict || (found.headline.mark === "good" && camera.detectors.length > 1 && !isImported(view.row));
-  $("#verdict-actions").replaceChildren(...makeActions(await getJSON(`/api/exposures/${id}/evidence`), view.row));
+  redraw($("#verdict-actions"), ...makeActions(await getJSON(`/api/exposures/${id}/evidence`), view.row));
 }
 let isEvidenceChosen = false;
 for (const button of [$("#verdict-why"), $("#verdict-details")]) button.addEventListener("click", () => {
@@ -100,6 +99,7 @@ function showPicture() {
   showPlots($("#plots"), view.products);
   const table = view.products?.visit_summary;
   $("#visit-summary").hidden = !table;
+  $("#exposure-fits").hidden = !view.detectors.some(({ state }) => state === "finished");
   if (table) Object.assign($("#visit-summary"), { href: productUrl(table), download: `${camera.name}_${id}_${table.split("/").pop()}` });
 }
 
@@ -143,9 +143,9 @@ function showTable() {
       sort = { key, down: sort.key === key ? !sort.down : false };
       showTable();
     } }, title));
-  $("#detectors thead").replaceChildren(el("tr", {}, head("detector", "Id", true), head("name", "CCD"), head("state", "State"), el("th", {}, "Problem"),
+  redraw($("#detectors thead"), el("tr", {}, head("detector", "Id", true), head("name", "CCD"), head("state", "State"), el("th", {}, "Problem"),
     shown.map((quantity) => head(quantity.key, quantity.unit ? `${quantity.title} [${quantity.unit}]` : quantity.title, true, describeMetric(quantity)))));
-  $("#detectors tbody").replaceChildren(...cells.map((cell) => el("tr", { "data-href": `?detector=${cell.detector}`, "data-detector": cell.detector, "aria-selected": String(cell.detector === opened) },
+  redraw($("#detectors tbody"), ...cells.map((cell) => el("tr", { "data-href": `?detector=${cell.detector}`, "data-detector": cell.detector, "aria-selected": String(cell.detector === opened) },
     el("td", { class: "num" }, String(cell.detector)), el("td", {}, el("a", { href: `?detector=${cell.detector}` }, cell.name)),
     el("td", {}, el("span", { class: "state", "data-state": cell.state }, detectorStateTitle(cell.state))),
     el("td", { title: problemOf(cell) }, problemOf(cell)),
@@ -191,9 +191,11 @@ async function showAbout() {
   const fromBegin = taiMs(view.info.begin);
   const versionList = versions.map((summary) => [`${summary.pipeline}, version ${summary.version}`, el("span", {},
     `${summary.n_finished}/${pluralize(summary.n_expected, "CCD")}, ${{ timeout: "made before all CCDs had finished", regather: "remade with later CCDs" }[summary.reason] ?? summary.reason}, ${clock(Date.parse(summary.gathered_at))} UTC `,
-    ...Object.entries(summary.products).flatMap(([kind, key]) => [" · ", el("a", { href: productUrl(key) }, productTitle(kind))]))]);
+    ...Object.entries(summary.products).flatMap(([kind, key]) => [" · ", el("a", { href: productUrl(key) }, productTitle(kind))]),
+    ...(summary.products.psf_map && !summary.products.psf_whiskers_camera ? ["psf_whiskers_camera", "fwhm_map"] : [])
+      .flatMap((kind) => [" · ", el("a", { href: below(`/api/exposures/${id}/plots/${kind}`) }, productTitle(kind))]))]);
   const newest = view.summaries.flatMap((summary) => Object.entries(summary.timings).map(([step, seconds]) => [`${summary.pipeline}: ${stepTitle(step.replace(/_s$/, ""))}`, `${number(seconds, 3)} s`]));
-  $("#about").replaceChildren(...[
+  redraw($("#about"), ...[
     facts("Summaries and their files", versionList),
     facts("Time to make the summary", newest),
     facts("Header values", [["start (UTC)", view.row.is_undated ? "missing" : clock(fromBegin)], ...Object.entries(view.info).filter(shownFact).map(([name, value]) => [fieldTitle(name), word(value)])]),
@@ -255,23 +257,10 @@ $("#gantt-whole").addEventListener("click", () => {
   wholeTimeline = !wholeTimeline;
   drawGantt();
 });
-const loadComments = mountComments($("#comments"), id, (verdicts) => {
-  observed = verdicts;
-  showOverview();
-});
+mountComments($("#comments"), id);
 mountObserver(() => view.row);
-const reloadEvidence = gently(showEvidence);
-document.addEventListener("imageage", () => {
-  if (isOutdated(view.row) === $("#verdict").hasAttribute("data-outdated")) return showOverview();
-  showOverview();
-  reloadEvidence.now();
-});
-document.addEventListener("acknowledgements", () => {
-  if (isOutdated(view.row) || !view.row.headline.actions.length) return;
-  showOverview();
-  reloadEvidence.now();
-});
-const reload = gently(refresh);
+const reloadEvidence = loadPanel("the verdict", showEvidence);
+const reload = loadPanel("the exposure", refresh);
 const stream = new LiveStream({
   after: data.as_of,
   heartbeatS: data.heartbeat_s,
@@ -279,6 +268,8 @@ const stream = new LiveStream({
     exposures: (message) => {
       const update = message.exposures.find((one) => one.row.exposure_id === id);
       if (!update) return;
+      const stateOfActions = ({ current }) => JSON.stringify([current.is_outdated, current.actions]);
+      if (stateOfActions(update.row) !== stateOfActions(view.row)) reloadEvidence();
       view.row = update.row;
       const cells = new Map(view.detectors.map((cell) => [cell.detector, cell]));
       const ours = update.cells.filter((cell) => (cells.get(cell.detector)?.pipeline ?? cell.pipeline) === cell.pipeline || cell.pipeline === update.row.pipeline);
@@ -296,21 +287,24 @@ const stream = new LiveStream({
       if (ours.some((cell) => cell.pipeline === "guider")) showGuiders($("#guiders"), camera, view).catch(() => {});
       if (update.products) reload.now();
     },
+    position: (message) => viewer.marks.add(message),
     log: (message) => {
-      if (message.place) return viewer.marks.add(message.place);
-      if (message.exposure_id === id || message.what === "graded") loadComments();
-      if (message.what === "graded" || message.what === "limit") reload(); // Both can change the hindsight.
+      if (message.exposure_id === id || ["graded", "limit"].includes(message.what)) reload(); // No rows of a past night are sent.
     },
+    exclusions: () => reload(),
+    returned: () => reload(),
     settling: ({ renewed }) => renewed.includes(view.row.day_obs) && reload(),
     sources: (message) => showSources(message.sources),
-    reset: gently(async () => {
-      loadComments();
+    reset: loadPanel("the exposure", async () => {
       const now = await getJSON("/api/now");
       await refresh();
       stream.resumeAfter(now.as_of);
     }).now,
   },
 });
+
+offsetMs = () => stream.offsetMs;
+setInterval(() => $("#verdict").dataset.stale !== "history" && showBanner(), 1000);
 
 startShell({
   offset: () => stream.offsetMs,
@@ -337,9 +331,9 @@ showAll();
 const hasView = location.hash.includes("=");
 reloadEvidence.now();
 if (hasView) viewer.panel.scrollIntoView({ block: "nearest" });
-gently(showFailures).now();
-gently(showAbout).now();
-gently(showGantt, (error) => setText($("#gantt-note"), error.message)).now();
+loadPanel("the failed jobs", showFailures).now();
+loadPanel("the details of the exposure", showAbout).now();
+loadPanel("the timeline", showGantt, { onError: (error) => setText($("#gantt-note"), error.message) }).now();
 startReprocess($("#reprocess"), $("#again"), { id, pipeline: () => view.row.pipeline, names: (detector) => camera.detectors.find((place) => place.id === detector)?.name, opened: () => opened });
 const asked = new URLSearchParams(location.search).get("detector");
 if (asked !== null && /^\d+$/.test(asked)) open(Number(asked), { stays: hasView });

@@ -2,12 +2,16 @@
 
 import { tellUnknown } from "../shared/addressvalues.js";
 import { $, boot, el, getJSON, go, setText } from "../shared/dom.js";
+import { asShown } from "../shared/current.js";
 import { setOptions } from "../shared/options.js";
-import { seqNumOf } from "../shared/exposure_ids.js";
+import { dayObsOf, seqNumOf } from "../shared/exposure_ids.js";
+import { makeExposureLink } from "../shared/exposure_names.js";
 import { clock, DASH, number, seq, taiMs } from "../shared/format.js";
 import { showDay, startLive } from "../shared/live.js";
 import { FocuserPanels } from "../widgets/focuser.js";
 import { listFocusState } from "../widgets/focus_state.js";
+import { showSurface } from "../widgets/focus_surface.js";
+import { showSweepOrder } from "../widgets/sweep_order.js";
 import { isPastNight } from "../widgets/imageage.js";
 import { NightTimeline } from "../widgets/night_timeline.js";
 import { colours, Plot } from "../widgets/plot.js";
@@ -59,6 +63,7 @@ function showSweep() {
   tellUnknown("sweep", sweepAt, night.sweeps.map((one) => one.group_id));
   const sweep = night.sweeps.find((one) => one.group_id === sweepAt) ?? night.sweeps[0];
   choose($("#sweep-choice"), night.sweeps.map((one) => ({ id: one.group_id, text: `${one.points[0].short_name}–${one.points.at(-1).short_name} ${one.physical_filter ?? ""}` })), sweep?.group_id, "no sweep");
+  showSurface(sweep?.surface ?? null);
   $("#sweep-plot").hidden = !sweep?.plot;
   if (sweep?.plot) $("#sweep-plot").href = productUrl(sweep.plot);
   const hue = colours();
@@ -91,7 +96,7 @@ function showPairs() {
   const rows = night.pairs.flatMap((pair) => {
     const sides = [...pair.sides].sort((a, b) => (a.z_mm ?? 0) - (b.z_mm ?? 0));
     return sides.map((side, at) => el("tr", { class: at ? "" : "first" },
-      el("td", {}, el("a", { href: `/exposure/${side.exposure_id}` }, seq(side.seq_num))), el("td", {}, clock(taiMs(side.begin))), el("td", {}, at ? "" : pair.physical_filter ?? DASH),
+      el("td", {}, makeExposureLink(side.exposure_id, dayObsOf(side.exposure_id))), el("td", {}, clock(taiMs(side.begin))), el("td", {}, at ? "" : pair.physical_filter ?? DASH),
       el("td", { class: "num" }, number(side.z_mm, 2)), el("td", { class: "num" }, number(side.diameter_px, 1)),
       el("td", { class: "num" }, withError(side.defocus_residual_um, side.defocus_residual_scatter_um, 1, "")), el("td", { class: "num" }, number(side.n_donuts, 0)),
       el("td", { class: "num" }, at ? "" : el("b", {}, number(pair.focus_offset_um, 1))), el("td", {}, at ? "" : pair.is_complete ? "" : el("span", { class: "state", "data-state": "partial" }, "only one side of focus"))));
@@ -186,26 +191,22 @@ async function showDefocus() {
   const rows = dayObs && hasNoPlots() ? (await getJSON(`/api/nights/${dayObs}`)).exposures.filter((row) => row.is_sky) : [];
   $("#night-timeline").hidden = !rows.length;
   if (!rows.length) return $("#defocus").replaceChildren();
-  timeline.show(rows);
+  timeline.show(rows.map(asShown));
   await timeline.loadStory(() => getJSON(`/api/nights/${dayObs}/story`));
-  skyRows = rows;
-  return showFocusState();
+  return $("#defocus").replaceChildren(...listFocusState(rows, timeline.chapters));
 }
 
-let skyRows = [];
-const showFocusState = () => $("#defocus").replaceChildren(...listFocusState(skyRows, timeline.chapters));
 document.addEventListener("imageage", () => {
-  if (!$("#night-timeline").hidden) showFocusState();
   if (night.focuser) focuserPanels.showAdvice(night.focuser.advice, isPastNight(dayObs));
 });
 
 function showAll() {
   focuserPanels.show(night.focuser ?? null, isPastNight(dayObs));
-  choosePanels();
   showSweep();
+  choosePanels();
   showPairs();
   showHistory();
-  return showWavefront();
+  return Promise.all([showWavefront(), night.focuser || showSweepOrder(night.sweeps[0])]);
 }
 
 async function load() {
@@ -230,6 +231,7 @@ $("#sweep-choice").addEventListener("change", (event) => {
   sweepAt = event.target.value;
   remember();
   showSweep();
+  choosePanels();
 });
 $("#front-choice").addEventListener("change", (event) => {
   frontAt = Number(event.target.value);
@@ -244,7 +246,8 @@ const live = startLive({
       // Only these summaries can change the page: those with a focuser, a sweep, donuts or a wavefront.
       const ours = message.exposures.some((one) => one.products && (data.focuser || night.focuser || one.row.is_for_focus || ["focus", "cwfs"].includes(one.row.image_type) || one.row.pipelines.some((name) => name.startsWith("wavefront"))));
       const isNewNight = followsNow && message.exposures.some(({ row }) => row.day_obs > dayObs);
-      if (ours || isNewNight || (hasNoPlots() && message.exposures.some((one) => one.products))) live.later();
+      if (ours || isNewNight || (!$("#advice-panel").hidden && message.exposures.some((one) => one.products)) || (hasNoPlots() && message.exposures.some((one) => one.products || (one.row.version && !one.cells.length)))) live.later();
     },
+    alerts: () => (night.focuser || night.sweeps.length) && live.later(),
   },
 });

@@ -1,10 +1,12 @@
 // The night log: every comment and flag of a night, live; a form to add one; the handover to the next observer.
 
+import { redraw } from "../shared/redraw.js";
 import { showWho } from "../shared/access.js";
-import { commentForm, entryOf } from "../widgets/comments.js";
+import { makeCommentForm, makeEntries } from "../widgets/comments.js";
 import { $, below, boot, el, getHTML, getJSON, setText } from "../shared/dom.js";
 import { day } from "../shared/format.js";
-import { gently, showDay, startLive } from "../shared/live.js";
+import { showDay, startLive } from "../shared/live.js";
+import { loadPanel } from "../shared/panel_loader.js";
 
 const data = boot();
 const followsNow = !/\d{4}-?\d\d-?\d\d/.test(location.pathname);
@@ -22,41 +24,46 @@ async function followNight() {
 
 /** The grades that have no note are folded, so that a review by key does not bury the notes. */
 function listEntries(entries) {
-  const grades = entries.filter((entry) => !entry.text && !entry.flag);
-  if (grades.length < 2) return entries.map((entry) => entryOf(entry));
-  const folded = el("details", { id: "grades", open: Boolean($("#grades")?.open) }, el("summary", {}, `${grades.length} grades without a note`), grades.map((entry) => entryOf(entry)));
-  return [...entries.filter((entry) => entry.text || entry.flag).map((entry) => entryOf(entry)), folded];
+  const shown = makeEntries(entries, { isShown: (entry) => entry.day_obs === dayObs, withExposure: true, onChange: () => live.later.now() }).reverse();
+  const elementsOf = (items) => items.map(({ element }) => element);
+  const grades = shown.filter(({ entry }) => !entry.text && !entry.flag);
+  if (grades.length < 2) return shown.length ? elementsOf(shown) : [el("p", { class: "dim" }, "No entries for this night yet.")];
+  const folded = el("details", { id: "grades" }, el("summary", {}, `${grades.length} grades without a note`), elementsOf(grades));
+  return [...elementsOf(shown.filter((item) => !grades.includes(item))), folded];
 }
 
-async function load() {
+async function load(signal) {
   if (followsNow) await followNight();
   showDay(dayObs);
   if (!dayObs) {
-    $("#entries").replaceChildren(el("p", { class: "dim" }, "There is no night yet."));
+    redraw($("#entries"), el("p", { class: "dim" }, "There is no night yet."));
     return;
   }
   for (const [id, url] of [["csv", `/api/log/${dayObs}/csv`], ["json", `/api/log/${dayObs}`], ["report", `/night/${dayObs}/report`]]) $(`#${id}`).href = below(url);
-  const { entries, flags } = await getJSON(`/api/log/${dayObs}?history=${withHistory}`);
+  const { entries, flags } = await getJSON(`/api/log/${dayObs}?history=${withHistory}`, { signal });
   awaited = entries.filter((entry) => entry.lacks_results).map((entry) => entry.exposure_id);
   const nFlags = Object.keys(flags).length;
   setText($("#n-entries"), `${entries.length} ${entries.length === 1 ? "entry" : "entries"}${nFlags ? `, ${nFlags} flagged` : ""}`);
-  $("#entries").replaceChildren(...(entries.length ? listEntries([...entries].reverse()) : [el("p", { class: "dim" }, "No entries for this night yet.")]));
+  redraw($("#entries"), ...listEntries(entries));
   loadHandover.now();
 }
 
 /** The server renders the handover, as it does for the report. */
-const loadHandover = gently(async () => {
+const loadHandover = loadPanel("the handover", async () => {
   if (!dayObs) return;
   const fresh = $("#handover", new DOMParser().parseFromString(await getHTML(`/handover/${dayObs}`), "text/html"));
-  if ($("#handover").innerHTML !== fresh.innerHTML) $("#handover").replaceWith(fresh);
-}, (error) => setText($("#handover"), error.message));
+  if ($("#handover").innerHTML !== fresh.innerHTML) {
+    $("#handover").className = fresh.className;
+    redraw($("#handover"), ...fresh.childNodes);
+  }
+}, { onError: (error) => setText($("#handover"), error.message) });
 
 $("#with-history").addEventListener("click", (event) => {
   withHistory = !withHistory;
   event.target.setAttribute("aria-pressed", String(withHistory));
-  load();
+  live.later.now();
 });
-const form = commentForm({ about: null, dayObs: () => dayObs });
+const form = makeCommentForm(() => dayObs);
 const note = el("p", { role: "status" });
 $("#comment-form").append(form, note);
 for (const kind of ["input", "reset"]) form.addEventListener(kind, () => note.textContent && live.later());

@@ -1,5 +1,6 @@
 // The night's table: live, sortable, with filters and colours, fast with a thousand rows.
 
+import { ColumnChooser } from "../widgets/column_chooser.js";
 import { findMetricCheck } from "../shared/checks.js";
 import { tellUnknown } from "../shared/addressvalues.js";
 import { $, boot, el, elsewhere, getJSON, go, setText } from "../shared/dom.js";
@@ -12,12 +13,13 @@ import { learnName } from "../shared/exposure_names.js";
 import { matcher } from "../shared/filters.js";
 import { clock, DASH, markOf, taiMs } from "../shared/format.js";
 import { partsOf, quantityOf } from "../shared/quantities.js";
-import { gently } from "../shared/live.js";
+import { loadPanel } from "../shared/panel_loader.js";
 import { LimitBar } from "../widgets/limit_bar.js";
 import { Review, REVIEW_KEYS } from "../widgets/review.js";
 import { StarGrid } from "../widgets/star_grid.js";
 import { MoviePlayer } from "../widgets/movie.js";
-import { withOverride } from "../shared/override.js";
+import { asShown } from "../shared/current.js";
+import { TargetKeys } from "../shared/target_keys.js";
 import { NightTimeline } from "../widgets/night_timeline.js";
 import { startShell } from "../shared/shell.js";
 import { showStory } from "../widgets/story.js";
@@ -39,8 +41,7 @@ const timeline = new NightTimeline($("#night-timeline"), data.camera, (id) => go
 const LIMITED_BY = { psf_fwhm_arcsec_median: "image_quality", psf_e_median: "ellipticity", transparency_median: "transparency", sky_level_e_median: "sky" };
 
 let rows = new Map();
-let flags = {}; // flags from the night log, by exposure id
-let observed = {}; // and observers' verdicts
+const targetKeys = new TargetKeys(() => arrange());
 let columns = [];
 let shown = []; // rows after filters, in order
 let sort = { key: query.get("sort")?.replace(/^-/, "") ?? "seq_num", down: !query.has("sort") || query.get("sort").startsWith("-") };
@@ -110,7 +111,7 @@ function drawHead() {
   const inputs = cells.map((column) => {
     const input = el("input", {
       type: "search", "aria-label": `Filter ${column.title}`, placeholder: "filter", value: filters.get(column.key) ?? "",
-      title: column.isNumber ? "Filter by a range (0.5..0.9), a bound (>0.8, <=1) or a number. Type - for missing values." : "Filter by text. Use | between alternatives, and ! to negate.",
+      title: column.isNumber ? "Filter by a range (0.5..0.9), a bound (>0.8, <=1) or a number. Type - for missing values." : "Filter by text, or by a range FIRST..LAST. Use | between alternatives, and ! to negate.",
     });
     input.addEventListener("input", () => {
       filters.set(column.key, input.value);
@@ -147,14 +148,15 @@ function arrange({ keep = false } = {}) {
   const tests = [...filters].map(([key, text]) => [columns.find((column) => column.key === key), text]).filter(([column]) => column)
     .map(([column, text]) => [column, matcher(column, text)]).filter(([, test]) => test);
   const by = columns.find((column) => column.key === sort.key) ?? columns[0];
-  shown = [...rows.values()].filter((row) => tests.every(([column, test]) => test((column.found ?? column.value)(row))));
+  const passes = tests.map(([column, test]) => targetKeys.select(column.key, filters.get(column.key), [...rows.values()]) ?? ((row) => test((column.found ?? column.value)(row))));
+  shown = [...rows.values()].filter((row) => passes.every((pass) => pass(row)));
   scales = new Map([...coloured].map((key) => {
     const column = columns.find((one) => one.key === key);
     const values = column ? shown.map((row) => column.value(row)).filter((value) => typeof value === "number") : [];
     return [key, values.length ? new ColourScale(values, quantityOf(key, data.camera)) : null];
   }));
   const sign = sort.down ? -1 : 1;
-  shown.sort((a, b) => compare(by.value(a), by.value(b), sign) || b.seq_num - a.seq_num);
+  shown.sort((a, b) => (by.rank ? sign * (by.rank(a) - by.rank(b)) : 0) || compare(by.value(a), by.value(b), sign) || b.seq_num - a.seq_num);
   $("#clear").hidden = !filters.size;
   $("#not-good").setAttribute("aria-pressed", String(filters.get("verdict") === NOT_GOOD));
   const empty = $("#empty");
@@ -260,23 +262,20 @@ function cellOf(column, row) {
 
 // ---- columns --------------------------------------------------------------------------------------
 
-function drawChooser() {
-  const box = $("#chooser");
-  box.replaceChildren(...columns.map((column) => {
-    const input = el("input", { type: "checkbox", checked: chosen.includes(column.key) });
-    input.addEventListener("change", () => {
-      chosen = input.checked ? [...chosen, column.key] : chosen.filter((key) => key !== column.key);
-      try {
-        localStorage.setItem(memory, JSON.stringify(chosen));
-      } catch {
-        // storage may be forbidden: the address still has the columns
-      }
-      drawHead();
-      arrange();
-    });
-    return el("label", { title: describeMetric(column) }, input, ` ${column.title}${column.unit ? ` [${column.unit}]` : ""}`);
-  }));
-}
+const chooser = new ColumnChooser({
+  isChosen: (key) => chosen.includes(key),
+  onToggle: (key, isChosen) => {
+    chosen = isChosen ? [...chosen, key] : chosen.filter((other) => other !== key);
+    if (!isChosen) filters.delete(key);
+    try {
+      localStorage.setItem(memory, JSON.stringify(chosen));
+    } catch {
+      // storage may be forbidden: the address still has the columns
+    }
+    drawHead();
+    arrange();
+  },
+});
 
 function download() {
   const quote = (text) => (/[",\n]/.test(text) ? `"${text.replaceAll('"', '""')}"` : text);
@@ -322,8 +321,8 @@ const page = () => Math.max(2, Math.floor($("#scroll").clientHeight / ROW_PX) - 
 function learn(list) {
   for (const row of list) {
     learnName(row);
-    const computed = row.computed ?? row.headline;
-    rows.set(row.exposure_id, { ...row, computed, headline: withOverride(computed, observed[row.exposure_id]), flag: flags[row.exposure_id] ?? null, observed: observed[row.exposure_id] ?? null });
+    const { flag, grade, source } = row.current;
+    rows.set(row.exposure_id, { ...asShown(row), flag, observed: source === "computed" ? null : grade });
     drawn.delete(row.exposure_id);
   }
   const all = [...rows.values()];
@@ -340,7 +339,7 @@ function learn(list) {
   const keep = found.map((column) => column.key).join() === columns.map((column) => column.key).join();
   if (!keep) {
     columns = found;
-    drawChooser();
+    chooser.offer(columns);
     if (!document.activeElement.matches("#table thead input")) drawHead();
   }
   arrange({ keep });
@@ -350,9 +349,7 @@ function learn(list) {
 async function loadFlags() {
   const log = await getJSON(`/api/log/${data.day_obs}`);
   setText($("#flags-note"), "");
-  ({ flags, verdicts: observed } = log);
   timeline.annotate({ notes: log.entries });
-  learn([...rows.values()]);
   limits.reload();
 }
 
@@ -373,13 +370,13 @@ async function load(parameters = "") {
 
 showSeasonIn($("#nights"), $("#season"), data.day_obs);
 
-const story = gently(() => timeline.loadStory(() => showStory($("#story"), data.day_obs, (first, last) => {
+const story = loadPanel("the story of the night", () => timeline.loadStory(() => showStory($("#story"), data.day_obs, (first, last) => {
   filters = new Map([["seq_num", `${first}..${last}`]]);
   drawHead();
   arrange();
-})), (error) => setText($("#story"), error.message));
+})), { onError: (error) => setText($("#story"), error.message) });
 let stream = null;
-const reloadFlags = gently(loadFlags, (error) => setText($("#flags-note"), `The observers' flags could not be read: ${error.message}`));
+const reloadFlags = loadPanel("the night log", loadFlags, { onError: (error) => setText($("#flags-note"), `The observers' flags could not be read: ${error.message}`) });
 
 startShell({
   offset: () => stream?.offsetMs ?? 0,
@@ -421,13 +418,6 @@ $("#clear").addEventListener("click", () => {
   drawHead();
   arrange();
 });
-$("#columns").addEventListener("click", (event) => {
-  $("#chooser").hidden = !$("#chooser").hidden;
-  event.target.setAttribute("aria-expanded", String(!$("#chooser").hidden));
-});
-addEventListener("keydown", (event) => {
-  if (event.key === "Escape") $("#chooser").hidden = true;
-});
 
 const movie = new MoviePlayer($("#movie"), $("#movie-open"), data.day_obs);
 
@@ -443,16 +433,16 @@ function checkColumns() {
 }
 
 let isFirstLoad = true;
-const reload = gently(async () => {
+const reload = loadPanel("the night", async () => {
   await load();
   if (!isFirstLoad) return;
   isFirstLoad = false;
   checkColumns();
   if (query.get("focus") === "filter") $("#table thead input")?.focus();
-}, (error) => {
+}, { onError: (error) => {
   loadError = error.message;
   paint();
-});
+} });
 reload.now();
 stream = new LiveStream({
   after: data.as_of,
@@ -467,7 +457,7 @@ stream = new LiveStream({
     sources: (message) => showSources(message.sources),
     log: (message) => {
       if (message.what === "limit") reload.now(); // A limit of another night may apply to this one too.
-      else if (!isLive && message.day_obs <= data.day_obs) reload(); // A grade changes the baselines, and so the hindsight of other exposures.
+      else if (!isLive && message.day_obs <= data.day_obs) reload.now(); // A grade changes the baselines, and so the hindsight of other exposures.
       if (message.day_obs !== data.day_obs) return;
       reloadFlags.now();
       story();
@@ -478,6 +468,8 @@ stream = new LiveStream({
       if (isLive) story(); // Its changed rows have been sent.
       else reload();
     },
+    exclusions: () => isLive || reload(),
+    returned: () => reload(),
     night: (message) => message.day_obs === data.day_obs && movie.look(),
     reset: reload.now,
   },

@@ -1,5 +1,6 @@
 // The page that is open all night: the newest final verdict, unless the user stepped back.
 
+import { tellUnknown } from "../shared/addressvalues.js";
 import { sparkline, whenOf } from "../widgets/charts.js";
 import { $, below, boot, el, getJSON, go, hideTip, paintable, setText, theme } from "../shared/dom.js";
 import { FocalPlane } from "../widgets/focalplane.js";
@@ -12,13 +13,12 @@ import { linkPictureAndPlane, mosaicOf, Picture, productUrl } from "../widgets/p
 import { showPlots } from "../widgets/plots.js";
 import { PlaneFrame } from "../widgets/planeframe.js";
 import { ScaleBar } from "../widgets/scale.js";
-import { gently } from "../shared/live.js";
+import { loadPanel } from "../shared/panel_loader.js";
 import { startShell } from "../shared/shell.js";
 import { LiveStream, showHeld, showSources } from "../shared/stream.js";
 import { explainTile, showTile } from "../widgets/tiles.js";
-import { explainVerdict, insteadOf, markOutdated, showVerdict } from "../widgets/verdict.js";
-import { currentHeadline } from "../shared/advice.js";
-import { withOverride } from "../shared/override.js";
+import { explainVerdict, insteadOf, showVerdict } from "../widgets/verdict.js";
+import { asShown } from "../shared/current.js";
 import { EvidencePanel } from "../widgets/evidence_panel.js";
 import { hasPattern } from "../widgets/field_map.js";
 import { NightTimeline } from "../widgets/night_timeline.js";
@@ -28,7 +28,7 @@ import { mountLastHour } from "../widgets/last_hour.js";
 import { isSweep } from "../widgets/timeline_data.js";
 import { showProgress } from "../widgets/progress_line.js";
 import { mountFlatLabel } from "../widgets/flat_label.js";
-import { asHistory, findStaleness } from "../widgets/currency.js";
+import { asHistory, describeCurrency } from "../widgets/currency.js";
 import { showSpectrum } from "../widgets/spectrum_panel.js";
 
 const TREND_MS = 30 * 60_000;
@@ -50,7 +50,6 @@ let headline = data.now.headline; // headline of the newest exposure, or of an e
 let problem = data.now.problem;
 let stream = null;
 let nightError = null;
-let observed = {}; // observers' verdicts of the night, by exposure
 let pictured = null; // name of the exposure in the picture
 let isStoryOld = false;
 let newestRow = (data.now.held ?? data.now.exposure)?.row; // what the page would show if it were live
@@ -98,7 +97,7 @@ function learn(row) {
   learnName(row);
   if (row.exposure_id === (currentId ?? newestRow?.exposure_id)) newestRow = row;
   const known = rows.get(row.exposure_id);
-  const isRevised = known?.version && (row.headline.word !== known.headline.word || row.headline.reason !== known.headline.reason);
+  const isRevised = known?.version && (row.current.headline.word !== known.current.headline.word || row.headline.reason !== known.headline.reason);
   if (row.version > (known?.version ?? 0) || isRevised) {
     updateLastHour();
     isStoryOld = true;
@@ -137,7 +136,7 @@ function showHeader() {
   showHeld(!follows);
 }
 
-const headlineOf = (row) => withOverride(currentHeadline(row), observed[row.exposure_id]);
+const headlineOf = (row) => row.current.headline;
 const listLater = () => order.filter((row) => row.place > rows.get(shown.row.exposure_id)?.place);
 
 function showBanner() {
@@ -146,17 +145,15 @@ function showBanner() {
   const old = stream && lastTooOld(nowMs);
   const asLive = (row) => (old ? insteadOf(headlineOf(row), row, old) : headlineOf(row));
   if (currentId !== shown.row.exposure_id && !follows) {
-    const newest = newestRow?.exposure_id === currentId ? asLive(newestRow) : headline;
-    return showVerdict(headlineOf(shown.row), problem, shown.row, asHistory(newest));
+    const newest = newestRow?.exposure_id === currentId ? newestRow : null;
+    return showVerdict(headlineOf(shown.row), problem, shown.row, asHistory(newest ? asLive(newest) : headline, old ? null : describeCurrency(newest, nowMs)));
   }
-  const staleness = stream && !old && shown.row.version ? findStaleness(shown.row, listLater(), { nowMs, isStopped: Boolean(problem) }) : null;
-  return showVerdict(asLive(shown.row), problem, shown.row, staleness);
+  return showVerdict(asLive(shown.row), problem, shown.row, old ? null : describeCurrency(shown.row, nowMs));
 }
 
 function showJudgement() {
   showBanner();
-  markOutdated(shown?.row);
-  showObserver(shown?.row, observed);
+  showObserver(shown?.row);
   evidence.show(shown);
   labelFlat(shown);
 }
@@ -174,7 +171,7 @@ function showTiles() {
   const row = shown?.row;
   boxes.forEach((box, at) => {
     box.hidden = isLeftOut(tiles[at], row);
-    showTile(box, tiles[at], row && { ...row, headline: withOverride(row.headline, observed[row.exposure_id]) }, camera.goals);
+    showTile(box, tiles[at], row && asShown(row), camera.goals);
   });
   $("#tiles").style.setProperty("--n-tiles", boxes.filter((box) => !box.hidden).length);
   showPipeline(row);
@@ -243,7 +240,7 @@ const paintTrends = paintable($("#tiles canvas"), () => {
 });
 
 function showNight() {
-  timeline.show(order.map((row) => ({ ...row, headline: withOverride(row.headline, observed[row.exposure_id]) })), shown?.row ?? null);
+  timeline.show(order.map(asShown), shown?.row ?? null);
   showProgress(follows && shown ? listLater() : []);
   setText($("#night-note"), nightError ?? (order.length ? `${order.length} exposure${order.length === 1 ? "" : "s"}` : ""));
   paintTrends();
@@ -402,13 +399,15 @@ async function step(exposureId) {
     showAll();
   } catch (error) {
     setText($("#night-note"), error.message);
+    if (error.status === 404 || error.status === 422) tellUnknown("exposure", String(exposureId), []);
+    if (mine === asked && shown?.row.exposure_id === currentId) follows = true; // The page has not left the newest exposure.
   } finally {
     if (updatesDuringRequest === updates) updatesDuringRequest = askedId = null;
   }
 }
 
 function walk(by) {
-  const at = order.findIndex((row) => row.exposure_id === shown?.row.exposure_id);
+  const at = order.findIndex((row) => row.exposure_id === (askedId ?? shown?.row.exposure_id));
   const next = order[at + by];
   if (next) hold(next.exposure_id);
 }
@@ -416,6 +415,7 @@ function walk(by) {
 function live() {
   follows = true;
   asked += 1; // an exposure on its way is no longer wanted
+  askedId = null;
   if (dayObs !== newestNight) reload();
   else if (currentId && currentId !== shown?.row.exposure_id) step(currentId);
   else {
@@ -432,20 +432,14 @@ function loadStory() {
 }
 setInterval(() => isStoryOld && loadStory(), STORY_MS);
 
-async function loadObserved() {
+async function loadNotes() {
   const log = await getJSON(`/api/log/${dayObs}`);
-  observed = log.verdicts;
-  updateLastHour();
-  isStoryOld = true;
   timeline.annotate({ notes: log.entries });
-  showJudgement();
-  showTiles();
-  showNight();
 }
 
 async function loadNight() {
   if (!dayObs) return;
-  loadObserved().catch(() => {}); // the page lives without: the verdict itself is there
+  loadNotes().catch(() => {}); // the page lives without: the verdict itself is there
   const night = await getJSON(`/api/nights/${dayObs}`);
   nightError = null;
   if (night.day_obs !== dayObs) return;
@@ -459,7 +453,7 @@ async function loadNight() {
   loadStory();
 }
 
-const reload = gently(async () => {
+const reload = loadPanel("the newest exposure", async () => {
   const now = await getJSON("/api/now");
   ({ headline, problem, day_obs: newestNight } = now);
   learnLast(now.last, { anew: true });
@@ -468,12 +462,12 @@ const reload = gently(async () => {
   newestRow = (now.held ?? now.exposure)?.row;
   coming.clear();
   if (follows || !shown) shown = now.held ?? now.exposure;
-  else step(shown.row.exposure_id);
+  else step(askedId ?? shown.row.exposure_id);
   await loadNight();
   history.replaceState(null, "", addressOf(follows ? null : shown?.row.exposure_id));
   showAll();
   stream.resumeAfter(now.as_of);
-}, (error) => setText($("#night-note"), error.message)).now;
+}, { onError: (error) => setText($("#night-note"), error.message) }).now;
 
 // ---- start ---------------------------------------------------------------------------------------
 
@@ -487,8 +481,9 @@ stream = new LiveStream({
       take(message.exposures);
     },
     sources: (message) => showSources(message.sources),
-    log: (message) => message.day_obs === dayObs && loadObserved().catch(() => {}),
-    exclusions: () => loadObserved().catch(() => {}),
+    log: (message) => message.day_obs === dayObs && (dayObs === newestNight ? loadNotes().catch(() => {}) : reload()),
+    exclusions: () => dayObs !== newestNight && reload(),
+    returned: () => reload(),
     settling: ({ due, renewed }) => {
       $("#renewing").hidden = !due.includes(dayObs);
       if (!renewed.includes(dayObs)) return;
@@ -525,8 +520,8 @@ $("#live").addEventListener("click", live);
 for (const input of ["keydown", "pointerdown", "pointermove", "wheel"]) addEventListener(input, () => (lastInputMs = performance.now()), { capture: true, passive: true });
 setInterval(() => (!follows && performance.now() - lastInputMs > IDLE_MS ? live() : showBanner()), 1000);
 mountObserver(() => shown?.row);
-for (const change of ["imageage", "acknowledgements"]) document.addEventListener(change, showJudgement);
-for (const button of [$("#verdict-why"), $("#verdict-details")]) button.addEventListener("click", () => explainVerdict(shown?.row, shown?.row.headline ?? headline, camera.goals));
+document.addEventListener("imageage", showJudgement);
+for (const button of [$("#verdict-why"), $("#verdict-details")]) button.addEventListener("click", () => explainVerdict(shown?.row, shown?.row.current.headline ?? headline, camera.goals));
 $("#fit-colours").addEventListener("click", () => {
   plane.fits = !plane.fits;
   $("#fit-colours").setAttribute("aria-pressed", String(plane.fits));
@@ -544,10 +539,10 @@ document.querySelectorAll("#kinds button").forEach((button) => button.addEventLi
 }));
 
 const failNight = (error) => setText($("#night-note"), error.message);
-const reloadNight = gently(loadNight, (error) => {
+const reloadNight = loadPanel("the night", loadNight, { onError: (error) => {
   nightError = error.message;
   failNight(error);
-});
+} });
 for (const view of [data.now.held, data.now.exposure]) if (view) learn(view.row);
 sortRows();
 const asked_ = Number(new URLSearchParams(location.search).get("exposure"));

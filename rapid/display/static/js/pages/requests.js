@@ -1,15 +1,18 @@
 // The page of requests: list, progress and answers, and a form for new ones.
 
+import { redraw } from "../shared/redraw.js";
 import { change, showWho } from "../shared/access.js";
 import { analysisReport, analysisTitle } from "../widgets/analysis.js";
 import { getCurrentNight } from "../shared/current_night.js";
 import { $, boot, el, getJSON, setText } from "../shared/dom.js";
-import { dayObsOf, seqNumOf } from "../shared/exposure_ids.js";
-import { clock, DASH, day, number, seq, span } from "../shared/format.js";
+import { makeExposureName } from "../shared/exposure_names.js";
+import { makeChangeButton } from "../shared/controls.js";
+import { followJobWaits } from "../shared/job_waits.js";
+import { clock, DASH, number, span } from "../shared/format.js";
 import { quantityOf } from "../shared/quantities.js";
 import { productUrl } from "../widgets/picture.js";
 import { RequestForm } from "../widgets/requestform.js";
-import { gently } from "../shared/live.js";
+import { loadPanel } from "../shared/panel_loader.js";
 import { startShell } from "../shared/shell.js";
 import { LiveStream, showSources } from "../shared/stream.js";
 import { makeStateCards } from "../widgets/cards.js";
@@ -28,6 +31,7 @@ let filter = "all";
 let opened = null;
 let stream = null;
 
+const makeWaitNote = followJobWaits(() => [...records.values()].some(({ state }) => state === "running"), show);
 const nowMs = () => Date.now() + (stream?.offsetMs ?? 0);
 
 // ---- words -----------------------------------------------------------------------------------------
@@ -36,11 +40,9 @@ function isRun(ids) {
   return ids.length > 2 && ids.every((id, at) => !at || id === ids[at - 1] + 1);
 }
 
-function shortId(id) {
-  // For another night, the number alone would mean another exposure.
-  const day_ = dayObsOf(id);
-  return `${id === seqNumOf(id) || day_ === getCurrentNight() ? "" : `${day(day_)} `}${seq(seqNumOf(id))}`;
-}
+const shortId = (id) => makeExposureName(id, getCurrentNight());
+const rangeOf = (first, last) => el("span", {}, shortId(first), "–", shortId(last));
+const joined = (parts, separator) => parts.flatMap((part, at) => (at ? [separator, part] : [part]));
 
 /** The contents of a request, in a few words. */
 function words(spec) {
@@ -50,13 +52,13 @@ function words(spec) {
   const ids = items.filter((item) => typeof item === "number");
   const parts = [];
   if (select.exposures) {
-    const ranges = items.filter((item) => typeof item !== "number").map((item) => `${shortId(item.first)}–${shortId(item.last)}`);
-    const singles = isRun(ids) ? [`${shortId(ids[0])}–${shortId(ids.at(-1))}`] : ids.slice(0, 6).map(shortId);
-    parts.push([...ranges, ...singles].join(", ") + (ids.length > 6 && !isRun(ids) ? ` and ${ids.length - 6} more` : ""));
+    const ranges = items.filter((item) => typeof item !== "number").map((item) => rangeOf(item.first, item.last));
+    const singles = isRun(ids) ? [rangeOf(ids[0], ids.at(-1))] : ids.slice(0, 6).map(shortId);
+    parts.push(el("span", {}, joined([...ranges, ...singles], ", "), ids.length > 6 && !isRun(ids) ? ` and ${ids.length - 6} more` : ""));
   } else if (select.group) parts.push(`group ${select.group.group_id}`);
   else if (select.next) parts.push(`next ${select.next.n} ${select.next.image_type ?? "exposures"}`);
   else if (select.campaign) parts.push(`campaign ${spec.run}: ${select.campaign.nights.map((one) => (one.first === one.last ? one.first : `${one.first}–${one.last}`)).join(", ")}${select.campaign.where ? ` where ${select.campaign.where}` : ""}${select.campaign.holes ? `, missing results of ${select.campaign.of}` : ""}`);
-  else if (select.sequence) parts.push(`sequence of ${shortId(select.sequence.of)}`);
+  else if (select.sequence) parts.push(el("span", {}, "sequence of ", shortId(select.sequence.of)));
   else if (select.time) parts.push(analysisTitle(spec));
   else parts.push(Object.keys(select).find((kind) => select[kind]));
   if (spec.combine) parts.unshift(spec.combine.replaceAll("_", " "));
@@ -64,7 +66,7 @@ function words(spec) {
   if (spec.detectors) parts.push(`on ${Array.isArray(spec.detectors) ? spec.detectors.join(" ") : spec.detectors}`);
   if (spec.guaranteed) parts.push("guaranteed");
   if (spec.when_whole) parts.push("after all raws have arrived");
-  return parts.join(" · ");
+  return joined(parts, " · ");
 }
 
 function age(record) {
@@ -94,7 +96,8 @@ function outcome(record) {
   if (record.error) return el("span", {}, record.error.message);
   const { answer } = record;
   if (!answer && record.progress.lacks) return el("span", {}, `waiting for ${record.progress.lacks}`);
-  if (!answer) return record.deadline_ms && !FINAL.includes(record.state) ? el("span", { class: "dim" }, `until ${clock(record.deadline_ms)}`) : "";
+  if (!answer && record.state === "running" && makeWaitNote()) return makeWaitNote();
+  if (!answer) return record.deadline_ms && !FINAL.includes(record.state) ? el("span", { class: "dim" }, `gives up in ${span(record.deadline_ms - nowMs())}`) : "";
   return el("span", {}, headline(answer));
 }
 
@@ -106,6 +109,8 @@ function headline(answer) {
   if (answer.donut_pair) parts.push(Object.entries(answer.donut_pair).filter(([, value]) => typeof value === "number").slice(0, 2).map(([key, value]) => quantityText(key, value)).join(", "));
   if (answer.calib) parts.push(answer.calib.passed ? `● ${answer.calib.kind} passed, ${pluralize(answer.calib.n_amps, "amplifier")}` : `✕ ${answer.calib.kind} failed: ${pluralize(Object.keys(answer.calib.failing_amps).length, "CCD")}`);
   if (answer.campaign) parts.push(`${answer.campaign.n_done} of ${pluralize(answer.campaign.n_exposures, "exposure")}, ${pluralize(answer.campaign.n_failed, "CCD")} without a result`);
+  if (answer.redo) parts.push(`${answer.redo.n_redone} of ${pluralize(answer.redo.n_results, "result")} processed again`);
+  if (answer.calibs?.length) parts.push(pluralize(answer.calibs.length, "calib"));
   if (!parts.length) parts.push(`${answer.exposures.length} ${answer.exposures.length === 1 ? "exposure" : "exposures"}, ${answer.is_complete ? "complete" : "partial"}`);
   const judged = answer.exposures.map((one) => one.verdict).filter(Boolean);
   if (judged.length === 1) parts.push([WORDS[shownGrade(judged[0])], judged[0].reason].filter(Boolean).join(": "));
@@ -137,23 +142,21 @@ function row(record) {
     el("td", { class: "wrap" }, spec?.label ? el("b", {}, spec.label) : null, el("div", { class: spec?.label ? "dim" : "" }, !spec && record.state === "posted" ? "not accepted yet" : words(spec))),
     el("td", {}, bar(record)),
     el("td", { class: "wrap" }, outcome(record)),
-    el("td", {}, record.asked_by || DASH, el("div", { class: "dim" }, record.source)),
+    el("td", { class: "author" }, record.asked_by || DASH, el("div", { class: "dim" }, record.source)),
     el("td", {}, record.created_ms ? clock(record.created_ms) : DASH, el("div", { class: "dim age" }, age(record))),
-    el("td", {}, FINAL.includes(record.state) ? "" : el("button", { type: "button", onclick: () => cancel(id) }, "Cancel")));
-  return isOpen ? [line, el("tr", { class: "detail" }, el("td", { colspan: HEADS.length }, details(record)))] : [line];
+    el("td", {}, FINAL.includes(record.state) ? "" : makeChangeButton("Cancel", () => cancel(id), { title: "Start no more jobs of this request" })));
+  return isOpen ? [line, el("tr", { class: "detail", "data-key": id }, el("td", { colspan: HEADS.length }, details(record)))] : [line];
 }
 
 function show() {
   const open_ = [...records.values()].filter((record) => !FINAL.includes(record.state));
   setText($("#summary"), `${open_.length} open${open_.length ? `, ${open_.filter((record) => record.state === "running").length} running` : ""}`);
   $("#state-cards").replaceChildren(...makeStateCards([...records.values()]));
-  const focused = document.activeElement?.closest?.("#requests tr")?.dataset.id;
   const shown = wanted().sort((a, b) => b.created_ms - a.created_ms || (a.request_id < b.request_id ? 1 : -1));
   const empty = { all: "No requests yet.", open: "No request is open.", ended: "No request has finished yet.", refused: "No request was refused." }[filter];
-  $("#requests").replaceChildren(
+  redraw($("#requests"),
     el("thead", {}, el("tr", {}, HEADS.map((title) => (title ? el("th", { scope: "col" }, title) : el("td"))))),
     el("tbody", {}, shown.length ? shown.flatMap(row) : el("tr", {}, el("td", { colspan: HEADS.length, class: "dim" }, empty))));
-  if (focused) $(`#requests tr[data-id="${CSS.escape(focused)}"] button`)?.focus();
 }
 
 // ---- one request -----------------------------------------------------------------------------------
@@ -187,10 +190,10 @@ function details(record) {
 }
 
 function didNotCome({ missing, lacking }) {
-  const lines = missing.length ? [["exposures", missing.slice(0, 40).join(", ")]] : [];
+  const lines = missing.length ? [["exposures", joined(missing.slice(0, 40).map(shortId), ", ")]] : [];
   if (lacking?.indices.length) lines.push(["Group positions (CURINDEX)", lacking.indices.join(", ")]);
   if (!missing.length && !lacking?.indices.length && lacking?.n_exposures) lines.push(["exposures", String(lacking.n_exposures)]);
-  for (const [id, names] of Object.entries(lacking?.raws ?? {}).slice(0, 20)) lines.push([`raws of ${shortId(Number(id))}`, names.slice(0, 40).join(" ")]);
+  for (const [id, names] of Object.entries(lacking?.raws ?? {}).slice(0, 20)) lines.push([["raws of ", shortId(Number(id))], names.slice(0, 40).join(" ")]);
   return facts("Not received", lines);
 }
 
@@ -202,7 +205,7 @@ function calib(found) {
     ...failing.slice(0, 30).map(([detector, amps]) => [detector, amps.join(" ")]),
     ...found.failures.slice(0, 12).map((test) => [`${test.detector}/${test.amp}`, test.message]),
     ...Object.entries(found.not_tested).slice(0, 12).map(([detector, why]) => [detector, `not tested: ${why}`]),
-    ["inputs", found.inputs.map(shortId).join(", ")],
+    ["inputs", joined(found.inputs.map(shortId), ", ")],
   ]);
 }
 
@@ -259,7 +262,7 @@ function failLoad(error) {
   show();
 }
 
-const reload = gently(load, failLoad);
+const reload = loadPanel("the requests", load, { onError: failLoad });
 
 async function load() {
   const [found, turned] = await Promise.all([getJSON("/api/requests?limit=300"), getJSON("/api/requests?state=refused&limit=100")]);
@@ -290,12 +293,7 @@ function complain(text) {
 }
 
 async function cancel(id) {
-  try {
-    put((await change("DELETE", `/api/requests/${id}`)).request);
-    complain("");
-  } catch (error) {
-    complain(error.message);
-  }
+  put((await change("DELETE", `/api/requests/${id}`)).request);
   show();
 }
 
@@ -330,12 +328,12 @@ stream = new LiveStream({
       }
     },
     sources: (message) => showSources(message.sources),
-    reset: gently(async () => {
+    reset: loadPanel("the requests", async () => {
       const now = await getJSON("/api/now");
       records = new Map();
       await load();
       stream.resumeAfter(now.as_of);
-    }, failLoad).now,
+    }, { onError: failLoad }).now,
     returned: reload.now,
   },
 });

@@ -1,7 +1,8 @@
 // Changes over HTTP: the user's name, the token, and errors. Reading needs none of this.
 
-import { $, below, el, getJSON, keep, kept, RequestError, setText } from "./dom.js";
+import { $, below, el, getJSON, keep, kept, RequestError } from "./dom.js";
 import { namePerson } from "./people.js";
+import { sendOnce } from "./send_once.js";
 import { askForChange } from "../widgets/change_dialog.js";
 
 const TOKEN = "rapid.token";
@@ -18,8 +19,9 @@ function headersWith(token, name) {
 async function ask(method, url, body, more = {}) {
   const headers = { ...headersWith(kept(TOKEN), kept(NAME)), ...more };
   if (body !== undefined) headers["Content-Type"] = "application/json";
-  const response = await fetch(below(url), { method, headers, body: body === undefined ? undefined : JSON.stringify(body), signal: AbortSignal.timeout(20_000) });
-  const answer = response.status === 204 ? null : await response.json().catch(() => null);
+  const lost = () => { throw new RequestError(null, { error: { message: "the server cannot be reached" } }); };
+  const response = await fetch(below(url), { method, headers, body: body === undefined ? undefined : JSON.stringify(body), signal: AbortSignal.timeout(20_000) }).catch(lost);
+  const answer = response.status === 204 ? null : await response.json().catch(response.ok ? lost : () => null);
   if (!response.ok) throw new RequestError(response.status, answer);
   return answer;
 }
@@ -38,7 +40,11 @@ export async function change(method, url, body, headers = {}) {
  * Send a change even without a name. Keys that are pressed in a row need this, or a dialog would take them for the name.
  * Asks for the token if there is none or it was refused.
  */
-export async function changeAtOnce(method, url, body, headers = {}) {
+export function changeAtOnce(method, url, body, headers = {}) {
+  return sendOnce(JSON.stringify([method, url, body]), (key) => sendWithToken(method, url, body, { ...headers, "Idempotency-Key": key }));
+}
+
+async function sendWithToken(method, url, body, headers) {
   for (;;) {
     const hadToken = Boolean(kept(TOKEN));
     try {
@@ -90,6 +96,22 @@ export function askForToken(complaint = "") {
   });
 }
 
+async function signIn(complaint = "") {
+  for (; await askForToken(complaint); complaint = "This is not a token of this installation.") {
+    await checkToken();
+    await showWho();
+    if (kept(TOKEN)) return;
+  }
+}
+
+const checkToken = () => ask("GET", "/api/access").catch((error) => error.status === 401 && keep(TOKEN, ""));
+
+/** Ask for another token if that of a link is refused. */
+export async function checkLinkedToken() {
+  await checkToken();
+  if (!kept(TOKEN)) await signIn("The token in this link is not one of this installation.");
+}
+
 /** Show the user's name for changes in the page's `#who`. */
 export async function showWho() {
   const box = $("#who");
@@ -104,7 +126,7 @@ export async function showWho() {
     facts = await getJSON("/api/access").catch(() => null);
   }
   if (!facts) return;
-  const enter = el("button", { type: "button", id: "enter-token", onclick: async () => { if (await askForToken()) await showWho(); } }, "Sign in");
+  const enter = el("button", { type: "button", id: "enter-token", onclick: () => signIn() }, "Sign in");
   if (facts.may_change) {
     const forget = el("button", { type: "button", onclick: () => { keep(TOKEN, ""); keep(NAME, ""); showWho(); } }, "Sign out");
     const name = facts.principal === "token" ? [] : [" as ", el("b", {}, namePerson(facts.principal))]; // a token need not have an owner
@@ -114,33 +136,4 @@ export async function showWho() {
   } else {
     box.replaceChildren(el("span", { class: "dim" }, facts.ways.length ? "read only" : "read only: this display has no token"));
   }
-}
-
-/** Show an error at its field inside `root`; errors without a field go to `rest`. */
-export function showError(root, error, rest) {
-  clearErrors(root);
-  const field = error.field ?? "";
-  const parts = field.split(".");
-  let box = null;
-  // Use the nearest existing field: an error in patterns.mine.3 is shown at patterns.mine or patterns.
-  while (parts.length && !box) {
-    box = parts[0] ? root.querySelector(`[data-field="${CSS.escape(parts.join("."))}"]`) : null;
-    parts.pop();
-  }
-  const place = box?.querySelector(".error") ?? rest;
-  box?.closest("details")?.setAttribute("open", ""); // a section with an error must be open
-  const text = box && field && error.message.startsWith(`${field}: `) ? error.message.slice(field.length + 2) : error.message;
-  setText(place, text);
-  place.hidden = false;
-  const input = box?.querySelector("input, select, textarea, button");
-  input?.setAttribute("aria-invalid", "true");
-  input?.focus();
-}
-
-export function clearErrors(root) {
-  for (const place of root.querySelectorAll(".error")) {
-    place.hidden = true;
-    place.textContent = "";
-  }
-  for (const input of root.querySelectorAll("[aria-invalid]")) input.removeAttribute("aria-invalid");
 }

@@ -1,6 +1,5 @@
 // The documents of the alert routes, and the words in which pages describe them.
 
-import { el } from "./dom.js";
 import { namePerson } from "./people.js";
 import { formatMinute, toNightTime } from "./simulated_clock.js";
 
@@ -119,6 +118,3 @@ export function describeResponse({ seen_by: name, seen_at: at, silence }) {
   ];
   return notes.filter(Boolean).join("; ");
 }
-
-/** @param {number | null} id */
-export const makeExposureLink = (id) => (id ? el("a", { href: `/exposure/${id}` }, String(id)) : "");

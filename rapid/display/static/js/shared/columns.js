@@ -3,12 +3,13 @@
 import { clock, DASH, excludedWords, localClock, number, seq, stateWord, taiMs } from "./format.js";
 import { isPercent, shownNumber, shownUnit } from "./percent.js";
 
-const plain = (key, title, { unit = "", decimals = null, value = (row) => row[key], text = null, found = null, description = "" } = {}) => ({
-  found, key, title, description, unit, isNumber: decimals !== null, isMetric: false, value, text: text ?? ((found) => (decimals === null ? (found ?? DASH) : number(found, decimals))),
+const plain = (key, title, { unit = "", decimals = null, value = (row) => row[key], text = null, found = null, rank = null, description = "" } = {}) => ({
+  found, rank, key, title, description, unit, isNumber: decimals !== null, isMetric: false, value, text: text ?? ((found) => (decimals === null ? (found ?? DASH) : number(found, decimals))),
 });
 
 const utcOf = ({ begin }) => (begin ? new Date(taiMs(begin)).toISOString() : null);
 
+const GRADE_ORDER = ["good", "usable", "bad"];
 const wordOf = ({ grade, qualifier }) => (qualifier ? `${grade} (${qualifier})` : grade);
 
 const FACTS = [
@@ -25,10 +26,10 @@ const FACTS = [
   plain("airmass", "Airmass", { decimals: 2 }),
   plain("azimuth_deg", "Azimuth", { unit: "°", decimals: 1 }),
   plain("elevation_deg", "Elevation", { unit: "°", decimals: 1 }),
-  plain("verdict", "Verdict", { value: (row) => wordOf(row.headline).toLowerCase(), text: (value, row) => wordOf(row.headline) }),
+  plain("verdict", "Verdict", { rank: (row) => GRADE_ORDER.indexOf(row.headline.mark), value: (row) => wordOf(row.headline).toLowerCase(), text: (value, row) => wordOf(row.headline) }),
   plain("reason", "Reason", { value: (row) => row.headline.reason || null }),
   plain("state", "Processing", { found: (row) => `${row.state} ${stateWord(row)}`, text: (value, row) => [row.state === "complete" ? stateWord(row) : `${stateWord(row)} ${row.n_finished}/${row.n_expected}`, excludedWords(row)].filter(Boolean).join(", ") }),
-  plain("flag", "Observer flag", { description: "Set in the night log: questionable or junk." }), // from the night log, like the next one; the page adds them to the rows
+  plain("flag", "Observer flag", { description: "Set in the night log: questionable or junk." }),
   plain("observed", "Observer override", { description: "A grade that an observer has set in place of the computed one." }),
   plain("n_finished", "CCDs processed", { decimals: 0 }),
   plain("n_failed", "CCDs failed", { decimals: 0 }),

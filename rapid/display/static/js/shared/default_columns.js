@@ -1,5 +1,6 @@
 // The columns that a night's table shows at first: the reason early, and nothing that is empty or never varies.
 
+import { findGradedStatistic } from "./checks.js";
 import { seq } from "./format.js";
 
 /** @import { Camera, ExposureRow } from "./types.js" */
@@ -33,7 +34,9 @@ export function chooseColumns(camera, rows) {
   const ifVarying = (key) => (valuesOf(SETUP.includes(key) ? mainRows(rows) : rows, key).length > 1 ? [key] : []);
   /** @param {string} key */
   const ifUsed = (key) => (valuesOf(rows, key).length ? [key] : []);
-  const measured = camera.columns.filter((key) => rows.some((row) => typeof row.metrics[key] === "number"));
+  const measured = camera.columns
+    .map((key) => findGradedStatistic(rows, [key]) ?? key)
+    .filter((key) => rows.some((row) => typeof row.metrics[key] === "number"));
   const ofCalibrations = measured.filter((key) => camera.tiles.calibration.some(({ keys }) => keys.includes(key)));
   const ofSpectra = measured.filter((key) => key.startsWith("spectrum_"));
   const ofSky = [...new Set([...ofSpectra, ...measured])].filter((key) => !ofCalibrations.includes(key));

@@ -113,23 +113,25 @@ export class RequestError extends Error {
   }
 }
 
-async function get(url, type, read, timeoutMs) {
-  const signal = AbortSignal.timeout(timeoutMs);
+async function get(url, type, read, timeoutMs, overtaken = null) {
+  const signal = AbortSignal.any([AbortSignal.timeout(timeoutMs), ...(overtaken ? [overtaken] : [])]);
   try {
     // After the Back button, browsers would otherwise reuse an outdated response.
     const response = await fetch(below(url), { headers: { Accept: type }, cache: "no-cache", signal });
     if (!response.ok) throw new RequestError(response.status, await response.json().catch(() => null));
     const answer = await read(response);
     await new Promise(runAfterClick);
+    overtaken?.throwIfAborted();
     return answer;
   } catch (error) {
+    overtaken?.throwIfAborted();
     if (error instanceof RequestError || error instanceof SyntaxError) throw error;
     const message = signal.aborted ? `the server did not respond within ${timeoutMs / 1000} s` : "the server cannot be reached";
     throw new RequestError(null, { error: { message } });
   }
 }
 
-export const getJSON = (url, { timeoutMs = TIMEOUT_MS } = {}) => get(url, "application/json", (response) => response.json(), timeoutMs);
+export const getJSON = (url, { timeoutMs = TIMEOUT_MS, signal = new AbortController().signal } = {}) => get(url, "application/json", (response) => response.json(), timeoutMs, signal);
 
 export const getHTML = (url) => get(url, "text/html", (response) => response.text(), TIMEOUT_MS);
 

@@ -5,7 +5,27 @@ export function matcher(column, text) {
   const wanted = text.trim();
   if (!wanted) return () => true;
   if (wanted === "-" || wanted === "—") return (value) => value === null || value === undefined;
-  return column.isNumber ? numeric(wanted) : textual(wanted);
+  if (column.isNumber) return numeric(wanted);
+  const [, first, last] = /^(.*?)\s*\.\.\s*(.*)$/.exec(wanted) ?? [];
+  if (!first && !last) return textual(wanted);
+  return ["begin", "local_time"].includes(column.key) ? period(first, last) : between(first, last);
+}
+
+/** Times of the day, which may lie on both sides of midnight. The end includes its whole minute. */
+function period(first, last) {
+  if (![first, last].every((end) => /^(\d?\d:\d\d(:\d\d)?)?$/.test(end))) return null;
+  const [from, to] = [first, last].map((end) => end.replace(/^\d:/, "0$&"));
+  return (value) => {
+    const time = /\d\d:\d\d:\d\d/.exec(value ?? "")?.[0];
+    const [isAfter, isBefore] = [time >= from, time?.slice(0, to.length) <= to];
+    return from && to && from.slice(0, to.length) > to ? isAfter || isBefore : isAfter && isBefore;
+  };
+}
+
+/** Names in the order in which people count: light_9 comes before light_10. */
+function between(first, last) {
+  const order = (value, end) => String(value).replace(/\.(fits?|fts|xisf).*$/i, "").localeCompare(end.replace(/\.(fits?|fts|xisf).*$/i, ""), "en", { numeric: true, sensitivity: "base" });
+  return (value) => value !== null && value !== undefined && (!first || order(value, first) >= 0) && (!last || order(value, last) <= 0);
 }
 
 function numeric(text) {

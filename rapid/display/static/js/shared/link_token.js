@@ -1,6 +1,6 @@
 // Sign in with a link that ends in "#token=…", as the demo prints it. Browsers do not send the fragment to servers.
 
-import { showWho } from "./access.js";
+import { checkLinkedToken, showWho } from "./access.js";
 import { keep } from "./dom.js";
 
 /** Keep the link's token for this tab, and remove it from the address bar and the history. */
@@ -10,6 +10,7 @@ function takeToken() {
   keep("rapid.token", token);
   keep("rapid.from_link", "yes");
   history.replaceState(null, "", location.pathname + location.search);
+  checkLinkedToken();
 }
 
 /** Take the token of the page's address, and of a link that is opened later in this tab, which loads no new page. */

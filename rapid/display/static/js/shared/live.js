@@ -1,48 +1,10 @@
-// Loads a page's data again after changes in the stream: once for several changes, and never twice at a time.
+// Start a page whose data follow the stream of events.
 
 import { $, below, boot, setText } from "./dom.js";
 import { day } from "./format.js";
+import { loadPanel } from "./panel_loader.js";
 import { startShell } from "./shell.js";
 import { LiveStream, showSources } from "./stream.js";
-
-const BURST_MS = 400;
-const RETRY_DELAYS_S = [1, 2, 5, 10, 30, 60, 120];
-
-/**
- * Return a function that combines several calls of `load` into one, shortly later. Its method `now` does not wait.
- * If the server is slow or unavailable, `load` is retried, because a past night has no events that would cause another call.
- */
-export function gently(load, onError = () => {}) {
-  let due = null;
-  let running = false;
-  let again = false;
-  let retry = null;
-  let nFailures = 0;
-  const run = async () => {
-    clearTimeout(due);
-    clearTimeout(retry);
-    due = null;
-    if (running) {
-      again = true;
-      return;
-    }
-    running = true;
-    try {
-      await load();
-      nFailures = 0;
-    } catch (error) {
-      onError(error);
-      if (error.isTemporary && nFailures < RETRY_DELAYS_S.length) retry = setTimeout(run, 1000 * RETRY_DELAYS_S[nFailures++]);
-    }
-    running = false;
-    if (again) {
-      again = false;
-      later();
-    }
-  };
-  const later = () => { due ??= setTimeout(run, BURST_MS); };
-  return Object.assign(later, { now: run });
-}
 
 /** Name the shown night in the page's heading, and lead to it. */
 export function showDay(dayObs) {
@@ -63,11 +25,11 @@ export function startLive({ on = {}, anew, keys = {}, help = [], beats = null })
     box.hidden = !error;
     setText(box, error ? error.message : "");
   };
-  const load = async () => {
-    await anew();
+  const load = async (signal) => {
+    await anew(signal);
     complain(null);
   };
-  const later = gently(load, complain);
+  const later = loadPanel("this page", load, { onError: $("#page-error") ? complain : undefined });
   const stream = new LiveStream({
     after: data.as_of,
     heartbeatS: data.heartbeat_s,

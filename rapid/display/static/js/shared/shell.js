@@ -70,7 +70,7 @@ export function startShell({ keys = {}, offset = () => 0, help: more = [], pictu
   };
   addEventListener("keydown", (event) => {
     if (event.ctrlKey || event.metaKey || event.altKey || event.defaultPrevented) return;
-    if (/^(INPUT|SELECT|TEXTAREA)$/.test(event.target.tagName) || $("dialog[open]") || needs(event.target, event.key)) return;
+    if (/^(INPUT|SELECT|TEXTAREA)$/.test(event.target.tagName) || $("dialog[open], :popover-open") || needs(event.target, event.key)) return;
     const act = all[event.key] ?? all[event.key.toLowerCase()];
     if (!act) return;
     event.preventDefault();

@@ -6,7 +6,7 @@ import { $, below, setText } from "./dom.js";
 import { clock } from "./format.js";
 import { learnLast } from "../widgets/imageage.js";
 
-const KINDS = ["exposures", "sources", "reset", "heartbeat", "alert", "night", "control", "exclusions", "calibs", "requests", "log", "cluster", "alerts", "settling"];
+const KINDS = ["exposures", "sources", "reset", "heartbeat", "alert", "night", "control", "exclusions", "calibs", "requests", "log", "position", "cluster", "alerts", "settling"];
 
 /** The stream that all tabs share, used like an EventSource. */
 class CommonSource extends EventTarget {
@@ -71,7 +71,9 @@ export class LiveStream {
         learnLast(data.last);
         updateCurrentNight(data.last);
         if (kind === "alerts" || kind === "reset") document.dispatchEvent(new Event("alertschange"));
+        if (kind === "exposures") document.dispatchEvent(new CustomEvent("verdicts", { detail: data.exposures.map(({ row }) => row) }));
         runAfterClick(() => this.handlers[kind]?.(data));
+        document.dispatchEvent(new Event(`live:${kind}`));
       });
     }
     this.listen();
@@ -92,6 +94,7 @@ export class LiveStream {
   alive() {
     if (this.lostSince !== null) {
       this.handlers.returned?.();
+      document.dispatchEvent(new Event("live:returned"));
       document.dispatchEvent(new Event("alertschange"));
     }
     this.lostSince = null;
@@ -151,6 +154,5 @@ export function showSources(sources) {
   banner.hidden = !down.length;
   // Receivers of alerts are listed too, but the page's data do not come through them.
   document.body.dataset.sources = down.some(({ name }) => !isReceiver(name)) ? "down" : "up";
-  document.body.toggleAttribute("data-cut-off", down.some(({ name }) => name === "board"));
   setText(banner, down.map((source) => source.message ?? `${sourceTitle(source)} not reachable since ${clock(Date.parse(source.since))} UTC.`).join(" "));
 }

@@ -20,7 +20,17 @@
  */
 
 /**
+ * @typedef {object} CurrentVerdict
+ * @property {Headline} headline
+ * @property {(Action & {state: string, is_in_alert: boolean})[]} actions
+ * @property {string} currency
+ * @property {string} currency_note
+ * @property {boolean} is_outdated
+ */
+
+/**
  * @typedef {object} ExposureRow
+ * @property {CurrentVerdict} current
  * @property {number} exposure_id
  * @property {number} day_obs
  * @property {number} seq_num
@@ -51,7 +61,7 @@
  * @property {boolean} has_build
  * @property {Headline} headline
  * @property {Record<string, number | string | boolean | null>} metrics
- * @property {Record<string, {value: ?number, limit: number, baseline: ?number, judgement: string}>} checks
+ * @property {Record<string, {value: ?number, limit: number, baseline: ?number, judgement: string, is_wide?: boolean}>} checks
  */
 
 /**

@@ -1,5 +1,7 @@
 // Show another exposure or the template in place of the picture, with the same view and stretch.
 
+import { dayObsOf } from "../shared/exposure_ids.js";
+import { learnName, nameOf } from "../shared/exposure_names.js";
 import { getJSON } from "../shared/dom.js";
 import { nearestTo, placeOnSky, shiftByStars } from "./align.js";
 import { ExposureData } from "./exposuredata.js";
@@ -13,6 +15,10 @@ const shifted = (placed, shift) => placed.map((one) => ({ ...one, matrix: new DO
 export class Blink {
   constructor(viewer) {
     Object.assign(this, { viewer, isOn: false, timer: null, choice: null, other: null, title: "" });
+  }
+
+  nameOf({ id }) {
+    return dayObsOf(id) === this.viewer.row.day_obs ? nameOf(id) : String(id);
   }
 
   get isLoading() {
@@ -40,6 +46,7 @@ export class Blink {
   async idOf(choice) {
     const { day_obs: day, exposure_id: id } = this.viewer.row;
     const rows = (await getJSON(`/api/nights/${day}`)).exposures.filter((row) => row.n_finished || row.n_failed || row.n_later || row.exposure_id === id); // newest first
+    rows.forEach(learnName);
     if (/^\d/.test(choice)) return rows.find((one) => one.seq_num === Number(choice))?.exposure_id ?? Number(choice);
     const at = rows.findIndex((one) => one.exposure_id === id);
     if (choice === "good") {
@@ -55,6 +62,7 @@ export class Blink {
   async load() {
     const { viewer } = this;
     const choice = viewer.state.blink;
+    learnName(viewer.row);
     if (choice === this.choice) return;
     Object.assign(this, { choice, other: null, title: "loading…" });
     try {
@@ -73,13 +81,13 @@ export class Blink {
     const { other, viewer: { layer: { correction, isCalibrated, isRaw }, placed, cache, state, isPacked } } = this;
     if (!other) return null;
     if (this.choice === "template" ? isRaw : isCalibrated && !other.picture.has_calibrated) {
-      this.title = `${this.choice === "template" ? "the template has no raw" : `${other.id} has no sky-subtracted image`}: blinking the corrected images`;
+      this.title = `${this.choice === "template" ? "the template has no raw" : `${this.nameOf(other)} has no sky-subtracted image`}: blinking the corrected images`;
       return null;
     }
     if (this.choice === "template") {
       const isReversed = correction === "template";
       const layer = new Layer(other, isReversed ? "post_isr" : isCalibrated ? "calibrated_template" : "template", cache);
-      this.title = isReversed ? String(other.id) : "template";
+      this.title = isReversed ? this.nameOf(other) : "template";
       return placed.map((one) => ({ ...one, layer }));
     }
     const layer = new Layer(other, correction, cache);
@@ -87,7 +95,7 @@ export class Blink {
     const isOnSky = state.align === "sky" && !isPacked && ccds[0]?.sky && placed[0].ccd.sky;
     const byPixel = () => layOut(ccds, { isPacked }).map((one) => ({ ...one, layer }));
     if (isOnSky && !(ccds[0].is_angle_known && placed[0].ccd.is_angle_known)) return this.byStars(byPixel());
-    this.title = `${other.id}, aligned by pixel${isOnSky ? ": different field" : ""}`;
+    this.title = `${this.nameOf(other)}, aligned by pixel${isOnSky ? ": different field" : ""}`;
     return (isOnSky && this.onSky(layer, ccds)) || byPixel();
   }
 
@@ -96,7 +104,7 @@ export class Blink {
     const { placed, viewport } = this.viewer;
     const middle = apply(viewport.inverse, ...viewport.middle);
     const shift = shiftByStars(nearestTo(placed, middle), nearestTo(others, middle));
-    this.title = `${this.other.id}, aligned by ${shift ? "stars" : "pixel"}`;
+    this.title = `${this.nameOf(this.other)}, aligned by ${shift ? "stars" : "pixel"}`;
     return shifted(others, shift);
   }
 
@@ -108,7 +116,7 @@ export class Blink {
     const others = placeOnSky(layer, ccds, own, middle);
     if (!viewport.visible(others).length) return null;
     const shift = shiftByStars(own, nearestTo(others, middle));
-    this.title = `${layer.exposure.id}, aligned on the sky by ${shift ? "stars" : "headers"}`;
+    this.title = `${this.nameOf(layer.exposure)}, aligned on the sky by ${shift ? "stars" : "headers"}`;
     return shifted(others, shift);
   }
 }

@@ -1,5 +1,6 @@
 // The small pictures on a card: a chart, and a stamp of pixels.
 
+import { smallest } from "../shared/type_sizes.js";
 import { el, fit, theme } from "../shared/dom.js";
 import { amount } from "./readout.js";
 import { boundsOf } from "./geometry.js";
@@ -19,7 +20,7 @@ export function chart(points, { label, axis, hasDots = false, model = null, mark
   const x0 = from ?? first;
   return canvasWith("chart", label, ({ context, width, height }) => {
     const look = theme();
-    context.font = `11px ${look.family}`;
+    context.font = `${smallest(11)}px ${look.family}`;
     const left = Math.max(...[y0, y1].map((y) => context.measureText(amount(y, 3)).width)) + 6;
     const at = (x, y) => [left + ((x - x0) / (x1 - x0 || 1)) * (width - left - 2), height - 17 - ((y - y0) / (y1 - y0 || 1)) * (height - 22)];
     const line = (colour, places) => {

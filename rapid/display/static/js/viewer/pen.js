@@ -34,7 +34,7 @@ export function drawCross(context, [x, y], colour, gap = 4) {
   drawLines(context, [[1, 0], [0, 1], [-1, 0], [0, -1]].map(([u, v]) => [gap, gap + 8].map((r) => [x + u * r, y + v * r])), colour);
 }
 
-export function drawLabel(context, text, [x, y], { colour = INK.plain, align = "center", size = 13, hasPlate = false } = {}) {
+export function drawLabel(context, text, [x, y], { colour = INK.plain, align = "center", size = 14, hasPlate = false } = {}) {
   Object.assign(context, { font: `${size}px system-ui, sans-serif`, textAlign: align, textBaseline: "middle", lineJoin: "round", lineWidth: 3.5, strokeStyle: RIM, fillStyle: colour });
   if (hasPlate) {
     const { width } = context.measureText(text);

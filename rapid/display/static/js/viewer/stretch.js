@@ -2,7 +2,7 @@
 
 import { rgb } from "../shared/colours.js";
 import { clamp } from "./geometry.js";
-import { quantile } from "./statistics.js";
+import { quantile, statisticsOf } from "./statistics.js";
 import { zscale } from "./zscale.js";
 
 const N_STEPS = 8192;
@@ -27,8 +27,17 @@ function tableOf(curve, colours) {
   return tables.get(key);
 }
 
+/** Dead amplifiers are darker than the sky by far more than its noise. If they hold the median, the other pixels set the levels. */
+function withoutDeadPixels(all) {
+  const bright = quantile(all.sorted, 0.95);
+  if (bright - all.median <= 300 * all.scatter) return all;
+  const live = statisticsOf(all.sorted.filter((value) => value > (all.median + bright) / 2));
+  return live.scatter > all.scatter && live.median - all.median > 20 * live.scatter ? live : all;
+}
+
 /** Levels for the statistics of some pixels. On the sky, the background is dark, but its noise shows; otherwise the pattern fills the range. */
-export function automaticLevels({ sorted, median, scatter, max }, curve) {
+export function automaticLevels(statistics, curve) {
+  const { sorted, median, scatter, max } = curve === "asinh" || curve === "sqrt" || curve === "log" ? withoutDeadPixels(statistics) : statistics;
   if (curve === "zscale") {
     const [z1, z2] = zscale(sorted);
     return z2 > z1 ? [z1, z2] : [z1 - 1, z1 + 1];

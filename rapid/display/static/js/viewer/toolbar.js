@@ -1,5 +1,6 @@
 // The buttons and menus above the picture. A control with `data-setting` shows and changes that setting of the view.
 
+import { findExposures, makeExposureName } from "../shared/exposure_names.js";
 import { $, el } from "../shared/dom.js";
 import { isProcessed } from "./exposuredata.js";
 import { showHeader } from "./header_dialog.js";
@@ -23,7 +24,8 @@ export class Toolbar {
       "#clear-marks": () => viewer.set({ marks: null }),
     };
     for (const [selector, act] of Object.entries(actions)) $(selector).addEventListener("click", () => viewer.viewport && act());
-    $("#blink-number").addEventListener("change", ({ target }) => target.reportValidity() && viewer.set({ blink: target.value || "previous" }));
+    $("#blink-number").addEventListener("change", ({ target }) => findExposures(target.value, viewer.row.day_obs, "blink").then(
+      ({ exposure_ids: [id] }) => viewer.set({ blink: String(id ?? "previous") }), (error) => viewer.tell(error.message)));
     addEventListener("pointerdown", ({ target }) => this.menu.contains(target) || this.menu.removeAttribute("open"));
   }
 
@@ -46,7 +48,8 @@ export class Toolbar {
     const { state, layer, exposure, blink, panel, placed } = this.viewer;
     const shown = { ...state, correction: layer?.correction ?? state.correction };
     const isNumber = /^\d/.test(state.blink);
-    Object.assign($("#blink-other"), { hidden: !isNumber, value: isNumber ? state.blink : "", textContent: state.blink });
+    Object.assign($("#blink-other"), { hidden: !isNumber, value: isNumber ? state.blink : "" });
+    if (isNumber) $("#blink-other").replaceChildren(state.blink.length > 6 ? makeExposureName(Number(state.blink), this.viewer.row.day_obs) : state.blink);
     for (const control of this.controls) {
       const value = shown[control.dataset.setting];
       if (control.matches("button")) control.setAttribute("aria-pressed", String(control.value ? control.value === value : value));

@@ -58,7 +58,13 @@ export class Viewer {
     this.ready.then(() => window.requestIdleCallback?.(warmUpSmoothing));
     this.ready.then(() => this.openLinkedStar());
     listenToKeys(this);
-    addEventListener("hashchange", ({ newURL }) => this.set(readState(newURL)));
+    addEventListener("hashchange", ({ newURL }) => {
+      const state = readState(newURL);
+      const hasOtherStar = String(state.star) !== String(this.state.star);
+      if (hasOtherStar) this.card.close();
+      this.set(state);
+      if (hasOtherStar) this.openLinkedStar();
+    });
     this.toolbar.update();
     this.cursor.takeOver();
   }

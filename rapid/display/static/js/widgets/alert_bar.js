@@ -1,8 +1,8 @@
 // The bar on every page with the most urgent firing alert.
 
-import { learnAlerts } from "../shared/advice.js";
 import { describeResponse, formatPeriod, isCalling, nameProblem, nameState } from "../shared/alerts.js";
 import { boot, el, getJSON } from "../shared/dom.js";
+import { redraw } from "../shared/redraw.js";
 import { makeAlertButtons, showRelatedAlerts } from "./alert_list.js";
 import { notify, RANKS, sound } from "./alertsound.js";
 import { showNightState } from "./night_state.js";
@@ -47,7 +47,8 @@ function show(bar, alerts) {
   const nExposures = trouble.exposures.length > 1 ? `, ${trouble.exposures.length} exposures` : "";
   const text = isBrief ? nameProblem(trouble) + nExposures : trouble.text;
   bar.toggleAttribute("data-brief", isBrief);
-  bar.replaceChildren(
+  redraw(
+    bar,
     el("b", {}, nameState(alert)),
     // An action must not stand above a good verdict, where somebody would follow it again.
     el("span", { class: "text" }, trouble.is_recovering ? `${nameProblem(trouble)}: back to normal for now.` : text),
@@ -82,7 +83,6 @@ export function startAlertBar() {
     const news = alerts.filter((alert) => known && isNews(alert, known));
     known = alerts;
     show(bar, alerts);
-    learnAlerts(alerts);
     news.forEach(notify);
     if (news.length) sound(news[0]).then((isHeard) => bar.toggleAttribute("data-silent", !isHeard));
     await showRelatedAlerts();

@@ -2,8 +2,9 @@
 
 import { change } from "../shared/access.js";
 import { announceChange, describeResponse, formatPeriod, nameProblem, nameState } from "../shared/alerts.js";
-import { el, getJSON, setText } from "../shared/dom.js";
-import { errorMessage } from "../shared/find.js";
+import { makeChangeButton } from "../shared/controls.js";
+import { el, getJSON } from "../shared/dom.js";
+import { redraw } from "../shared/redraw.js";
 import { askForChange } from "./change_dialog.js";
 
 /** @import { Alert } from "../shared/alerts.js" */
@@ -11,23 +12,19 @@ import { askForChange } from "./change_dialog.js";
 const DURATIONS_S = { "30 minutes": 1800, "2 hours": 7200, "12 hours": 43_200, "1 day": 86_400, "1 week": 604_800 };
 
 /**
- * Return a button that sends a change, and shows beside it why the change was refused.
+ * Return a button that changes an alert or a silence.
  * @param {string} label
  * @param {string} method
  * @param {string} path
  */
-export function makeChangeButton(label, method, path) {
-  const problem = el("span", { role: "status" });
-  const onclick = () =>
-    change(method, path).then(announceChange, (error) => setText(problem, ` ${errorMessage(error)}`));
-  return el("span", {}, el("button", { type: "button", onclick }, label), problem);
-}
+export const makeAlertChangeButton = (label, method, path) =>
+  makeChangeButton(label, () => change(method, path).then(announceChange), { "data-key": `${method} ${path}` });
 
 /** @param {Alert} alert */
 function askToSilence({ id, trouble }) {
   const options = Object.entries(DURATIONS_S).map(([label, value]) => el("option", { value }, label));
   const duration = el("select", { id: "silence-duration" }, options);
-  const reason = el("input", { id: "silence-reason", maxlength: 500, required: true });
+  const reason = el("input", { id: "silence-reason", name: "reason", maxlength: 500, required: true });
   const send = () =>
     change("POST", `/api/alerts/${id}/silence`, { duration_s: Number(duration.value), reason: reason.value });
   askForChange({
@@ -52,7 +49,7 @@ export function makeAlertButtons(alert) {
     { class: "alert-buttons" },
     alert.seen_by && !alert.trouble.action
       ? ""
-      : makeChangeButton("Acknowledge", "POST", `/api/alerts/${alert.id}/acknowledge`),
+      : makeAlertChangeButton("Acknowledge", "POST", `/api/alerts/${alert.id}/acknowledge`),
     alert.silence ? "" : el("button", { type: "button", onclick: () => askToSilence(alert) }, "Silence…"),
   );
 }
@@ -67,7 +64,7 @@ function makeCard(alert) {
   ];
   return el(
     "li",
-    { "data-severity": trouble.severity, "data-resolved": Boolean(alert.over_at) },
+    { "data-id": alert.id, "data-severity": trouble.severity, "data-resolved": Boolean(alert.over_at) },
     el("b", { class: "alert-state" }, nameState(alert)),
     el(
       "div",
@@ -89,5 +86,5 @@ export async function showRelatedAlerts() {
   if (!(panel instanceof HTMLElement)) return;
   const { alerts } = await getJSON(panel.dataset.source);
   panel.hidden = !alerts.length;
-  panel.replaceChildren(el("header", {}, el("h2", {}, "Alerts")), makeAlertList(alerts));
+  redraw(panel, el("header", {}, el("h2", {}, "Alerts")), makeAlertList(alerts));
 }

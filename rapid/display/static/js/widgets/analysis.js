@@ -1,5 +1,6 @@
 // The report of an analysis: its text, numbers, plots and data, and buttons to run it again.
 
+import { makeChangeButton } from "../shared/controls.js";
 import { change } from "../shared/access.js";
 import { el, go } from "../shared/dom.js";
 import { DASH } from "../shared/format.js";
@@ -13,13 +14,10 @@ export function analysisTitle({ analysis, select }) {
 }
 
 export function analysisReport({ spec, state, answer, error }) {
-  const problem = el("span", { role: "status" });
-  const again = (title, time) => el("button", {
-    type: "button",
-    onclick: () => change("POST", "/api/requests", { ...spec, select: { time }, client_key: null }).then(
-      ({ request }) => go(`/requests?id=${request.request_id}`),
-      (failure) => { problem.textContent = failure.message; }),
-  }, title);
+  const again = (title, time) => makeChangeButton(title, async () => {
+    const { request } = await change("POST", "/api/requests", { ...spec, select: { time }, client_key: null });
+    go(`/requests?id=${request.request_id}`);
+  });
   const { text = error?.message ?? `${state}…`, numbers = {}, plots = {}, tables = {} } = answer?.analysis ?? {};
   const [from, to] = spec.select.time.map(Date.parse);
   return el("div", { class: "analysis" },
@@ -31,6 +29,5 @@ export function analysisReport({ spec, state, answer, error }) {
     el("div", {},
       again("Run again", spec.select.time),
       again("Run again up to now", [`${(to - from) / 60_000}m`, "now"]),
-      Object.entries(tables).map(([name, key]) => el("a", { href: productUrl(key) }, `${name} (CSV)`)),
-      problem));
+      Object.entries(tables).map(([name, key]) => el("a", { href: productUrl(key) }, `${name} (CSV)`))));
 }

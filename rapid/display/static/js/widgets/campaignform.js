@@ -1,8 +1,10 @@
 // The form of a new campaign. It also shows its contents as JSON for scripts.
 
-import { change, clearErrors, showError } from "../shared/access.js";
-import { $, el, setText } from "../shared/dom.js";
-import { expandExposureNumbers } from "../shared/exposure_numbers.js";
+import { change } from "../shared/access.js";
+import { el, setText } from "../shared/dom.js";
+import { findExposures } from "../shared/exposure_names.js";
+import { onSubmit } from "../shared/controls.js";
+import { loadPanel } from "../shared/panel_loader.js";
 import { imageTypeTitle, pipelineTitle } from "../shared/titles.js";
 
 /** Words between commas and blanks; numbers as numbers. */
@@ -15,10 +17,7 @@ export class CampaignForm {
     this.build();
     root.addEventListener("input", () => this.review());
     root.addEventListener("change", () => this.review());
-    root.addEventListener("submit", (event) => {
-      event.preventDefault();
-      this.send();
-    });
+    onSubmit(root, () => this.send());
     this.review();
   }
 
@@ -43,8 +42,8 @@ export class CampaignForm {
       this.field("holes", "only missing results", el("input", { type: "checkbox" }), "process only the CCDs that have no result yet"),
       this.field("pipeline", "pipeline", el("select", {}, options("automatic: by image type", pipelines, pipelineTitle))),
       el("details", {}, el("summary", {}, "More"),
-        this.field("exposures", "only these exposures", text({ placeholder: "exposure ids or ranges" })),
-        this.field("exclude", "skip these exposures", el("textarea", { rows: 2, spellcheck: "false", placeholder: "exposure ids or ranges" })),
+        this.field("exposures", "only these exposures", text({ placeholder: "files, times, numbers, ids or ranges" })),
+        this.field("exclude", "skip these exposures", el("textarea", { rows: 2, spellcheck: "false", placeholder: "files, times, numbers, ids or ranges" })),
         this.field("of", "select from the run", text({ placeholder: "prompt, or an earlier campaign" })),
         this.field("detectors", "CCDs", text({ placeholder: "all that have a raw, or e.g. R22_S11" })),
         this.field("config", "pipeline settings (JSON)", el("textarea", { rows: 2, spellcheck: "false", placeholder: '{"quality": {"n_max_stars": 100}}' })),
@@ -55,11 +54,11 @@ export class CampaignForm {
   }
 
   /** The order in the form; throws an error with its field. */
-  order() {
+  async order() {
     const value = (path) => this.inputs.get(path).value.trim();
     const order = { run: value("run"), nights: listOf(value("nights")) };
     for (const path of ["where", "pipeline", "of", "detectors", "label"]) if (value(path)) order[path] = value(path);
-    for (const path of ["exposures", "exclude"]) if (value(path)) order[path] = listOf(expandExposureNumbers(value(path), /^\d{8}$/.test(value("nights")) ? Number(value("nights")) : null));
+    for (const path of ["exposures", "exclude"]) if (value(path)) order[path] = (await findExposures(value(path), /^\d{4}-?\d\d-?\d\d$/.test(value("nights")) ? Number(value("nights").replaceAll("-", "")) : null, path)).items;
     if (value("image_types")) order.image_types = [value("image_types")];
     if (this.inputs.get("holes").checked) order.holes = true;
     if (value("config")) {
@@ -72,27 +71,12 @@ export class CampaignForm {
     return order;
   }
 
-  review() {
-    try {
-      setText(this.body, JSON.stringify(this.order(), null, 2));
-    } catch {
-      setText(this.body, "the settings are not valid JSON");
-    }
-  }
+  review = loadPanel("the names of the exposures", async () => setText(this.body, JSON.stringify(await this.order(), null, 2)), { onError: (error) => setText(this.body, `${error.field ?? "form"}: ${error.message}`) });
 
   async send() {
-    clearErrors(this.root);
     setText(this.note, "");
-    const button = $("#begin", this.root);
-    button.disabled = true;
-    try {
-      const found = await change("POST", "/api/campaigns", this.order());
-      setText(this.note, found.state === "posted" ? "Submitted. It starts as soon as it has been checked." : `${found.run}: ${found.state}`);
-      this.onSent(found);
-    } catch (error) {
-      showError(this.root, error, this.rest);
-    } finally {
-      button.disabled = false;
-    }
+    const found = await change("POST", "/api/campaigns", await this.order());
+    setText(this.note, found.state === "posted" ? "Submitted. It starts as soon as it has been checked." : `${found.run}: ${found.state}`);
+    this.onSent(found);
   }
 }

@@ -1,5 +1,7 @@
 // Reports on a run: detectors without a result with the reasons, and differences from another run.
 
+import { makeExposureLink } from "../shared/exposure_names.js";
+import { redraw } from "../shared/redraw.js";
 import { $, el, getJSON, setText } from "../shared/dom.js";
 import { setOptions } from "../shared/options.js";
 import { day, number } from "../shared/format.js";
@@ -16,6 +18,7 @@ export class Reports {
     this.camera = camera;
     this.dayObs = dayObs;
     this.wanted = null;
+    this.searches = {};
     for (const [form, run] of [["#holes-form", () => this.lookForHoles()], ["#compare-form", () => this.compare()]]) {
       $(form).addEventListener("submit", (event) => {
         event.preventDefault();
@@ -59,13 +62,17 @@ export class Reports {
 
   async look(name, url, timeoutMs, show) {
     const [button, complaint, note] = [$(`#${name}-go`), $(`#${name}-error`), $(`#${name}-note`)];
+    this.searches[name]?.abort();
+    const { signal } = (this.searches[name] = new AbortController());
     complaint.hidden = true;
     delete note.dataset.state;
     setText(note, "searching…");
     button.disabled = true;
     try {
-      show(await getJSON(url, { timeoutMs }));
+      show(await getJSON(url, { timeoutMs, signal }));
+      note.closest(".panel").scrollIntoView({ block: "nearest" });
     } catch (error) {
+      if (signal.aborted) return;
       setText(note, "");
       complaint.hidden = false;
       setText(complaint, error.message);
@@ -90,10 +97,10 @@ export class Reports {
     if (sum("n_missing")) note.dataset.state = "bad";
     setText(note, `${nights.length === 1 ? day(nights[0].day_obs) : `${nights.length} nights`}, ${nights[0]?.run ?? ""}: ${pluralize(sum("n_exposures"), "exposure")}, ${raws}, ${pluralize(sum("n_results"), "result")}, ${sum("n_missing")} missing${sum("n_excluded") ? `, ${sum("n_excluded")} excluded` : ""}`);
     const holes = nights.flatMap((night) => night.holes);
-    $("#holes").replaceChildren(
+    redraw($("#holes"),
       el("thead", {}, el("tr", {}, ["Exposure", "Type", "Pipeline", "Missing", "Reason"].map((text) => el("th", { scope: "col" }, text)))),
       el("tbody", {}, holes.length ? holes.slice(0, MAX_LINES).map((hole) => el("tr", {},
-        el("td", {}, el("a", { href: `/exposure/${hole.exposure_id}` }, String(hole.exposure_id))), el("td", {}, hole.image_type), el("td", {}, hole.pipeline),
+        el("td", {}, makeExposureLink(hole.exposure_id)), el("td", {}, hole.image_type), el("td", {}, hole.pipeline),
         el("td", {}, `${Object.values(hole.reasons).flat().length} of ${hole.n_expected}`),
         el("td", { class: "wrap" }, Object.entries(hole.reasons).map(([why, names]) => el("div", { title: names.join(" ") }, el("b", {}, names.slice(0, 5).join(" ") + (names.length > 5 ? ` and ${names.length - 5} more` : "")), `: ${why}`))))) : el("tr", {}, el("td", { colspan: 5, class: "dim" }, sum("n_exposures") ? "Nothing is missing" : "There are no raws and no results")),
         holes.length > MAX_LINES ? el("tr", {}, el("td", { colspan: 5, class: "dim" }, `and ${holes.length - MAX_LINES} more`)) : null));
@@ -116,18 +123,24 @@ export class Reports {
   showChanges(found, page) {
     const counts = Object.entries(found.counts).map(([kind, n]) => `${n} ${kind}`).join(", ");
     const note = $("#compare-note");
-    if (!found.is_good) note.dataset.state = "bad";
-    note.replaceChildren(`${found.before} and ${found.after}: ${pluralize(found.n_exposures, "exposure")}, ${pluralize(found.n_values, "value")}, ${found.is_good ? "all differences are within the tolerance" : counts} `, el("a", { href: page, target: "_blank", rel: "noopener" }, "with plots"));
+    const regraded = found.other_verdicts;
+    if (!found.is_good || regraded.length) note.dataset.state = "bad";
+    note.replaceChildren(`${found.before} and ${found.after}: ${found.n_verdicts ? `${regraded.length} of ${pluralize(found.n_verdicts, "grade")} changed; ` : ""}${pluralize(found.n_exposures, "exposure")}, ${pluralize(found.n_values, "value")}, ${found.is_good ? "all differences are within the tolerance" : counts} `, el("a", { href: page, target: "_blank", rel: "noopener" }, "with plots"));
+    const more = (total) => (total > MAX_LINES ? el("tr", {}, el("td", { colspan: 3, class: "dim" }, `and ${total - MAX_LINES} more`)) : null);
+    redraw($("#changed-grades"), ...(regraded.length ? [
+      el("thead", {}, el("tr", {}, ["Exposure", found.before, found.after].map((title) => el("th", { scope: "col" }, title)))),
+      el("tbody", {}, regraded.slice(0, MAX_LINES).map((one) => el("tr", {}, el("td", {}, makeExposureLink(one.exposure_id)), el("td", { class: "wrap" }, one.before), el("td", { class: "wrap" }, one.after))), more(regraded.length)),
+    ] : []));
     const text = (value, key) => number(value, Math.max(quantityOf(key, this.camera).decimals, 3));
-    $("#changes").replaceChildren(
+    redraw($("#changes"),
       el("thead", {}, el("tr", {}, ["Metric", "Values", "Outside tolerance", "Largest difference / tolerance", found.before, found.after, "Change"].map((title, at) => el("th", { scope: "col", class: at ? "num" : null }, title)))),
       el("tbody", {}, found.metrics.slice(0, MAX_LINES).map((one) => el("tr", {}, el("td", { title: one.metric }, el("span", { class: "state", "data-state": one.n_outside ? "partial" : "complete" }, quantityOf(one.metric, this.camera).title), el("div", { class: "dim mono" }, one.metric)),
         [String(one.n), String(one.n_outside), one.worst === null ? "no tolerance" : number(one.worst, 2), text(one.median_before, one.metric), text(one.median_after, one.metric), text(one.median_change, one.metric)].map((cell) => el("td", { class: "num" }, cell)))),
-        found.metrics.length ? null : el("tr", {}, el("td", { colspan: 7, class: "dim" }, "No metrics to compare"))));
+        more(found.metrics.length), found.metrics.length ? null : el("tr", {}, el("td", { colspan: 7, class: "dim" }, "No metrics to compare"))));
     const findings = found.findings.slice(0, MAX_LINES);
-    $("#findings").replaceChildren(...(findings.length ? [
+    redraw($("#findings"), ...(findings.length ? [
       el("thead", {}, el("tr", {}, ["Finding", "Where", "Details"].map((title) => el("th", { scope: "col" }, title)))),
-      el("tbody", {}, findings.map((one) => el("tr", {}, el("td", {}, one.kind), el("td", {}, one.where), el("td", { class: "wrap" }, one.message)))),
+      el("tbody", {}, findings.map((one) => el("tr", {}, el("td", {}, one.kind), el("td", {}, one.where), el("td", { class: "wrap" }, one.message))), more(Object.values(found.counts).reduce((total, n) => total + n, 0))),
     ] : []));
   }
 }

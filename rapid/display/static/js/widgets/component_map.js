@@ -6,6 +6,23 @@ import { detectorOutline, enclose, fitFrame } from "../shared/focal_plane_frame.
 /** @import { Camera, Evidence } from "../shared/types.js" */
 
 /**
+ * Write a name into a box, upright or turned. If it fits neither way, the caption has it.
+ * @param {CanvasRenderingContext2D} context
+ * @param {string} name
+ * @param {number[]} box
+ */
+function drawName(context, name, [x, y, width, height]) {
+  const length = context.measureText(name).width + 4;
+  const isTurned = length > width;
+  if (isTurned && (length > height || width < 14)) return;
+  context.save();
+  context.translate(x + width / 2, y + height / 2);
+  if (isTurned) context.rotate(-Math.PI / 2);
+  context.fillText(name, 0, 0);
+  context.restore();
+}
+
+/**
  * Return the elements of the map and its caption.
  * @param {Evidence} evidence
  * @param {Camera} camera
@@ -32,14 +49,14 @@ export function makeComponentMap({ components, component_names: names }, camera,
     context.restore();
     context.strokeStyle = colours.dim;
     for (const detector of shown) context.strokeRect(...toCanvas(detectorOutline(detector)));
-    Object.assign(context, { font: `600 13px ${colours.family}`, textAlign: "center", textBaseline: "middle" });
+    Object.assign(context, { font: `600 14px ${colours.family}`, textAlign: "center", textBaseline: "middle" });
     for (const component of components) {
       const [x, y, w, h] = toCanvas(component);
       Object.assign(context, { strokeStyle: "#ff5c52", fillStyle: "#ff5c5230", lineWidth: 2.5 });
       context.fillRect(x, y, w, h);
       context.strokeRect(x, y, w, h);
       context.fillStyle = mosaic.naturalWidth ? "#fff" : colours.text;
-      if (w > 20) context.fillText(component.amplifier ?? component.detector_name, x + w / 2, y + h / 2, w - 4);
+      drawName(context, component.amplifier ?? component.detector_name, [x, y, w, h]);
     }
   });
   mosaic.addEventListener("load", paint);

@@ -1,10 +1,13 @@
 // The form of the control state: a draft, and its differences from the state in force.
 
-import { clearErrors, showError } from "../shared/access.js";
+import { makeChangeButton, onSubmit } from "../shared/controls.js";
+import { clearErrors } from "../shared/form_errors.js";
+import { redraw } from "../shared/redraw.js";
+import { makePatch } from "./control_history.js";
 import { $, el, setText } from "../shared/dom.js";
 import { DASH } from "../shared/format.js";
 import { getCurrentNight } from "../shared/current_night.js";
-import { expandExposureNumbers } from "../shared/exposure_numbers.js";
+import { findExposures } from "../shared/exposure_names.js";
 import { imageTypeTitle, pipelineTitle } from "../shared/titles.js";
 
 const BY_RULES = "";
@@ -25,8 +28,8 @@ export class ControlForm {
    * @param facts available image types, pipelines and modes
    * @param onPattern called with the pattern's text as it is typed; onApply with patch and reason, may throw
    */
-  constructor(root, facts, { onPattern, onApply }) {
-    Object.assign(this, { root, facts, onPattern, onApply, onForget: () => {}, fields: new Map(), state: null, patternError: "" });
+  constructor(root, facts, { onPattern, onApply, onEdit }) {
+    Object.assign(this, { root, facts, onPattern, onApply, onEdit, onForget: () => {}, fields: new Map(), state: null, patternError: "" });
     this.build();
     this.editedBeforeLoad = new Set();
     root.addEventListener("input", ({ target }) => {
@@ -34,10 +37,7 @@ export class ControlForm {
       this.review();
     });
     root.addEventListener("change", () => this.review());
-    root.addEventListener("submit", (event) => {
-      event.preventDefault();
-      this.apply();
-    });
+    onSubmit(root, () => this.apply());
   }
 
   // ---- the fields -----------------------------------------------------------------------------------
@@ -96,6 +96,7 @@ export class ControlForm {
     this.reason = el("input", { id: "reason", maxlength: 1000, placeholder: "reason, for the audit log", "aria-label": "Reason", autocomplete: "off" });
     this.button = el("button", { class: "primary", id: "apply", disabled: true }, "Apply");
     this.discard = el("button", { type: "button", id: "discard", disabled: true, onclick: () => this.reset() }, "Discard");
+    this.warning = el("p", { class: "explanation", hidden: true }, "This changes the running system from the next exposure on. The audit log can undo it.");
     this.note = el("p", { class: "note", id: "form-note", role: "status" });
     this.rest = el("p", { class: "error", id: "form-error", role: "alert", hidden: true });
     this.root.replaceChildren(
@@ -123,11 +124,11 @@ export class ControlForm {
         this.add("shedding.ladder", "patterns to fall back to, in order", ladder, { read: () => list(ladder.value), write: (value) => { ladder.value = (value ?? []).join(", "); } })),
       el("details", {}, el("summary", {}, "Guaranteed exposures and the witness CCD"),
         el("p", { class: "dim" }, "Guaranteed exposures are processed on every CCD, regardless of the pattern. List them, or name a header keyword that marks them. The witness CCD is a sample CCD whose image is also published on its own."),
-        this.text("guaranteed", "exposure ids", { read: (text) => idList(expandExposureNumbers(text, getCurrentNight())), write: (value) => (value ?? []).join(" "), placeholder: "12 13, or 2026112000012" }),
+        this.text("guaranteed", "exposures", { read: idList, write: (value) => (value ?? []).join(" "), placeholder: "numbers, times, ids or ranges" }),
         el("div", { class: "fields" },
           this.text("guaranteed_header", "header keyword", { class: "short", maxlength: 8 }),
           this.number("witness_detector", "witness CCD", { placeholder: String(this.facts.camera.witness_detector) }))),
-      el("div", { class: "review" }, this.diff, el("div", { class: "buttons" }, this.reason, this.button, this.discard), this.rest, this.note));
+      el("div", { class: "review" }, this.diff, this.warning, el("div", { class: "buttons" }, this.reason, this.button, this.discard), this.rest, this.note));
   }
 
   // ---- what is in force, and the draft ---------------------------------------------------------------
@@ -173,30 +174,23 @@ export class ControlForm {
     this.diff.replaceChildren(...[...edits].map(([path, value]) => el("li", {}, el("span", { class: "dim", title: path }, `${this.titleOf(path)} `), `${shown(at(this.state, path))} → `, el("b", {}, shown(value)))));
     this.button.disabled = !edits.size || Boolean(this.patternError && edits.has("pattern"));
     this.discard.disabled = !edits.size;
+    this.warning.hidden = !edits.size;
+    this.onEdit();
   }
 
   async apply() {
-    const patch = {};
-    for (const [path, value] of this.edits()) {
-      const [head, ...rest] = path.split(".");
-      if (rest.length) (patch[head] ??= {})[rest.join(".")] = value;
-      else patch[head] = value;
-    }
-    clearErrors(this.root);
+    const edits = this.edits();
+    if (edits.has("guaranteed")) edits.set("guaranteed", (await findExposures($("#f-guaranteed").value, getCurrentNight(), "guaranteed")).exposure_ids);
     this.say("");
-    this.button.disabled = true;
     try {
-      await this.onApply(patch, this.reason.value.trim());
-      this.say("Applied. It takes effect with the next exposure.");
+      await this.onApply(makePatch(edits), this.reason.value.trim());
     } catch (error) {
-      showError(this.root, error, this.rest);
-      if (error.status === 412) setText(this.rest, "Another user has changed the settings. The form shows the new values; check them before you apply.");
+      throw error.status === 412 ? new Error("Another user has changed the settings. The form shows the new values; check them before you apply.") : error;
     }
-    this.review();
+    this.say("Applied. It takes effect with the next exposure.");
   }
 
-  say(text, isBad = false) {
-    this.note.dataset.state = isBad ? "bad" : "ok";
+  say(text) {
     setText(this.note, text);
   }
 
@@ -207,7 +201,7 @@ export class ControlForm {
     $("#pattern-names").replaceChildren(...patterns.filter((one) => !one.needs_arguments && one.sizes)
       .map((one) => el("option", { value: one.name }, `${one.description}, ${one.sizes.join(" or ")} CCDs`)),
       ...patterns.filter((one) => one.needs_arguments).map((one) => el("option", { value: one.usage }, one.description)));
-    $("#common-patterns").replaceChildren(...patterns.filter((one) => !one.needs_arguments && !one.same_as && one.sizes?.some(Boolean)).map((one) => el("span", { class: "chip" },
+    redraw($("#common-patterns"), ...patterns.filter((one) => !one.needs_arguments && !one.same_as && one.sizes?.some(Boolean)).map((one) => el("span", { class: "chip" },
       el("button", { type: "button", title: one.description, onclick: () => this.usePattern(one.name) }, one.name, el("span", { class: "dim" }, ` ${one.sizes.join("/")}`)))));
   }
 
@@ -220,12 +214,12 @@ export class ControlForm {
   showSaved() {
     const names = Object.keys(this.state.patterns ?? {});
     this.saved.hidden = !names.length;
-    this.saved.replaceChildren(el("span", { class: "dim" }, "saved"), ...names.map((name) => el("span", { class: "chip" },
+    redraw(this.saved, el("span", { class: "dim" }, "saved"), ...names.map((name) => el("span", { class: "chip" },
       el("button", { type: "button", title: this.state.patterns[name], onclick: () => this.usePattern(name) }, name),
-      el("button", { type: "button", "aria-label": `Delete ${name}`, title: `Delete ${name}`, onclick: () => this.onForget(name) }, "✕"))));
+      makeChangeButton("✕", () => this.onForget(name), { "aria-label": `Delete ${name}`, title: `Delete ${name}` }))));
   }
 
-  patternIsGood(found) {
+  patternIsGood() {
     this.patternError = "";
     const box = this.root.querySelector('[data-field="pattern"]');
     clearErrors(box);

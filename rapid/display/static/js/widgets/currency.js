@@ -5,34 +5,41 @@ import { find } from "../shared/find.js";
 import { span, utcMs } from "../shared/format.js";
 
 /** @import { ExposureRow, Headline } from "../shared/types.js" */
-/** @typedef {{kind: "history" | "waiting" | "offline", text: string, newest?: Headline}} Staleness */
+/** @typedef {{kind: string, text: string, newest?: Headline}} Staleness */
 
-const MAX_WAIT_MS = 15_000; // A verdict usually takes a few seconds, and the banner must not flicker with each exposure.
+/** @type {Record<string, string>} The kinds of grey banners, by the currency that the server gives. */
+const KINDS = { earlier: "history", waiting: "waiting", stopped: "stopped", unknown: "offline" };
 
-/**
- * Return the staleness of an exposure that is not the newest.
- * @param {Headline} [newest] The headline that the page would show if it were live.
- * @returns {Staleness}
- */
-export const asHistory = (newest) => ({ kind: "history", text: "Earlier exposure.", newest });
+/** @type {Record<string, string>} What a tab's title says in place of the grade. */
+export const STALE_WORDS = { waiting: "Waiting", stopped: "Stopped", offline: "No updates" };
 
 /**
- * Return why the newest verdict may no longer be true; null if it is current.
- * @param {ExposureRow} row
- * @param {ExposureRow[]} later The exposures that have arrived since, oldest first.
- * @param {{nowMs: number, isStopped: boolean}} system `isStopped` says that a role is missing.
+ * Return the line for a verdict that is not current; null if it is. Only the loss of its connection is the page's own.
+ * @param {?ExposureRow} row
+ * @param {number} nowMs
  * @returns {?Staleness}
  */
-export function findStaleness(row, later, { nowMs, isStopped }) {
-  /** @param {?string} time */
-  const measureAge = (time) => (time ? Math.max(nowMs - utcMs(time), 0) : 0);
-  const age = row.first_seen ? ` This verdict is ${span(measureAge(row.first_seen))} old.` : "";
-  if (document.body.dataset.link === "lost") return { kind: "offline", text: `No connection.${age}` };
-  if (document.body.hasAttribute("data-cut-off")) return { kind: "offline", text: `No updates.${age}` };
+export function describeCurrency(row, nowMs) {
+  if (!row?.version) return null;
+  const { currency, currency_note: note } = row.current;
+  if (currency === "earlier") return { kind: KINDS.earlier, text: note };
 
-  if (!later.some((next) => isStopped || measureAge(next.first_seen) > MAX_WAIT_MS)) return null;
-  const subject = later.length === 1 ? "A newer exposure is" : `${later.length} newer exposures are`;
-  return { kind: "waiting", text: `${subject} waiting.${age}` };
+  const age = row.first_seen ? ` This verdict is ${span(Math.max(nowMs - utcMs(row.first_seen), 0))} old.` : "";
+  if (document.body.dataset.link === "lost") return { kind: "offline", text: `No connection.${age}` };
+  return KINDS[currency] ? { kind: KINDS[currency], text: note + age } : null;
+}
+
+/**
+ * Return the line for an exposure to which the user has stepped back.
+ * @param {Headline} newest The headline that the page would show if it were live.
+ * @param {?Staleness} staleness That of the newest verdict.
+ * @returns {Staleness}
+ */
+export function asHistory(newest, staleness) {
+  if (!staleness) return { kind: "history", text: "Earlier exposure.", newest };
+  const word = STALE_WORDS[staleness.kind];
+  const grey = { mark: "quiet", so_far: null, word, grade: word.toLowerCase(), advice: "", reason: staleness.text };
+  return { kind: "history", text: "Earlier exposure.", newest: { ...newest, ...grey } };
 }
 
 /** @param {?Staleness} staleness */

@@ -1,6 +1,5 @@
 // The panel that shows the evidence for the main cause of a verdict. Its buttons choose another view.
 
-import { isOutdated, listAcknowledged } from "../shared/advice.js";
 import { el, getJSON } from "../shared/dom.js";
 import { errorMessage, find } from "../shared/find.js";
 import { isImported } from "../shared/imported.js";
@@ -94,14 +93,16 @@ export class EvidencePanel {
         this.showView();
       });
     }
-    for (const change of ["imageage", "acknowledgements"]) document.addEventListener(change, () => this.showActions());
   }
 
   /** Show the buttons, unless the same ones are there: one may have the focus, or tell an outcome. */
   showActions() {
     const { evidence, exposure } = this;
     if (!evidence || !exposure) return;
-    const key = JSON.stringify([isOutdated(exposure.row), listAcknowledged(exposure.row)]);
+    const key = JSON.stringify([
+      exposure.row.current.is_outdated,
+      exposure.row.current.actions.map(({ state }) => state),
+    ]);
     if (key !== this.actionsKey) this.actions.replaceChildren(...makeActions(evidence, exposure.row));
     this.actionsKey = key;
   }
@@ -111,7 +112,11 @@ export class EvidencePanel {
     const row = exposure?.row;
     // Hindsight changes a verdict without a new version.
     const key = JSON.stringify([row?.exposure_id, row?.version, row?.headline.word, row?.checks]);
-    if (key === this.key) return;
+    if (key === this.key) {
+      this.exposure = exposure && { ...exposure };
+      this.showActions();
+      return;
+    }
     if (row?.headline.mark !== this.exposure?.row.headline.mark) this.content.clear();
     Object.assign(this, { key, exposure: exposure && { ...exposure }, evidence: null, actionsKey: "" });
     this.actions.replaceChildren();

@@ -1,10 +1,14 @@
 // Exclusions: choose detectors on the focal plane, exclude them with a reason, list and end exclusions.
 
-import { change, clearErrors, showError } from "../shared/access.js";
+import { redraw } from "../shared/redraw.js";
+import { change } from "../shared/access.js";
+import { onSubmit } from "../shared/controls.js";
+import { clearErrors, makeFieldError } from "../shared/form_errors.js";
+import { askForChange } from "./change_dialog.js";
 import { $, el, getJSON, setText } from "../shared/dom.js";
 import { setOptions } from "../shared/options.js";
 import { DASH } from "../shared/format.js";
-import { gently } from "../shared/live.js";
+import { loadPanel } from "../shared/panel_loader.js";
 import { namePerson } from "../shared/people.js";
 import { formatMinute } from "../shared/simulated_clock.js";
 
@@ -38,10 +42,7 @@ export class ExclusionPanel {
       el("div", { class: "fields" }, this.ampField = field("amp", "amplifier", this.amp), field("valid_from", "from (UTC or night)", this.from), field("valid_to", "to (UTC or night)", this.to)),
       field("reason", "reason", this.reason),
       el("div", { class: "buttons" }, this.button, el("button", { type: "button", onclick: () => this.choose([]) }, "Clear selection")), this.rest);
-    root.addEventListener("submit", (event) => {
-      event.preventDefault();
-      this.switchOff();
-    });
+    onSubmit(root, () => this.switchOff());
     this.form = root;
   }
 
@@ -59,6 +60,7 @@ export class ExclusionPanel {
     const chosen = new Set(this.chosen);
     if (!chosen.delete(id)) chosen.add(id);
     this.choose(chosen);
+    if (innerWidth >= 1100) this.form.scrollIntoView({ block: "nearest" });
   }
 
   choose(ids) {
@@ -86,59 +88,35 @@ export class ExclusionPanel {
   }
 
   async switchOff() {
-    clearErrors(this.form);
     const amp = this.amp.value;
     const targets = [...this.chosen].filter((id) => amp || !this.plane.off.has(id)).map((id) => (amp ? `${id}/${amp}` : id));
     const body = { targets, reason: this.reason.value };
     if (this.from.value.trim()) body.valid_from = this.from.value.trim();
     if (this.to.value.trim()) body.valid_to = this.to.value.trim();
-    if (!body.reason.trim()) {
-      showError(this.form, { field: "reason", message: "give a reason; it is shown with the CCD" }, this.rest);
-      return;
-    }
-    try {
-      await change("POST", "/api/exclusions", body);
-      this.reason.value = this.from.value = this.to.value = "";
-      this.choose([]);
-      await this.load();
-    } catch (error) {
-      showError(this.form, error, this.rest);
-    }
+    if (!body.reason.trim()) throw makeFieldError("reason", "give a reason; it is shown with the CCD");
+    await change("POST", "/api/exclusions", body);
+    this.reason.value = this.from.value = this.to.value = "";
+    this.choose([]);
+    await this.load();
   }
 
   /** Ask for a reason, then end an exclusion. */
   switchOn(one) {
-    const reason = el("input", { id: "end-reason", maxlength: 500, autocomplete: "off" });
+    const reason = el("input", { id: "end-reason", name: "reason", maxlength: 500, autocomplete: "off" });
     const part = el("select", { id: "end-part" }, el("option", { value: "" }, `all ${one.members.length}`), one.members.map((member) => el("option", { value: member.id }, nameOf(member))));
     const undo = el("input", { type: "checkbox", id: "end-undo" });
-    const error = el("p", { class: "error", role: "alert", hidden: true });
-    const dialog = el("dialog", { "aria-label": `Include ${nameOf(one)} again`, class: "form" },
-      el("h1", {}, `Include ${nameOf(one)} again?`), el("p", {}, `${one.reason} (${namePerson(one.author)}, since ${minute(one.valid_from)} UTC)`),
-      el("form", { onsubmit: async (event) => {
-        event.preventDefault();
-        try {
-          await change("DELETE", `/api/exclusions/${part.value || one.id}?group=${!part.value}&undo=${undo.checked}&reason=${encodeURIComponent(reason.value)}`);
-          dialog.close();
-          await this.load();
-        } catch (problem) {
-          setText(error, problem.message);
-          error.hidden = false;
-        }
-      } },
-      one.members.length > 1 ? [el("label", { for: "end-part" }, "CCDs or amplifiers"), part] : [],
-      el("label", { for: "end-reason" }, "Reason (for the history)"), reason,
-      el("label", { class: "check" }, undo, " it was a mistake: undo it for all exposures"), error,
-      el("div", { class: "buttons" }, el("button", { class: "primary" }, "Include"), el("button", { type: "button", onclick: () => dialog.close() }, "Cancel"))));
-    dialog.addEventListener("close", () => dialog.remove());
-    document.body.append(dialog);
-    dialog.showModal();
-    reason.focus();
+    const include = () => change("DELETE", `/api/exclusions/${part.value || one.id}?group=${!part.value}&undo=${undo.checked}&reason=${encodeURIComponent(reason.value)}`).then(() => { this.load(); });
+    askForChange({
+      title: `Include ${nameOf(one)} again?`, note: `${one.reason} (${namePerson(one.author)}, since ${minute(one.valid_from)} UTC)`,
+      fields: [...(one.members.length > 1 ? [["CCDs or amplifiers", part]] : []), ["Reason (for the history)", reason], ["it was a mistake: undo it for all exposures", undo]],
+      actions: [["Include", include]],
+    });
   }
 
-  load = gently(() => this.read(), (error) => {
+  load = loadPanel("the exclusions", () => this.read(), { onError: (error) => {
     setText($("#off-error"), `Exclusions cannot be read: ${error.message}`);
     $("#off-error").hidden = false;
-  }).now;
+  } }).now;
 
   async read() {
     const [found, history] = await Promise.all([getJSON("/api/exclusions"), this.withHistory ? getJSON("/api/exclusions?history=true&limit=500") : null]);
@@ -159,13 +137,13 @@ export class ExclusionPanel {
     const active = this.list.filter((one) => one.is_active).length;
     setText($("#n-off"), active ? String(active) : "");
     const heads = ["CCD or amplifier", "Reason", "Author", "From (UTC)", "To (UTC)", ""];
-    const body = this.shown.map((one) => el("tr", { class: one.is_active ? "" : "dim" },
+    const body = this.shown.map((one) => el("tr", { class: one.is_active ? "" : "dim", "data-id": one.id },
       el("td", { class: "wrap" }, el("span", one.is_active ? { class: "state", "data-state": "excluded" } : {}, nameOf(one))),
       el("td", { title: one.reason, class: "wrap" }, one.reason, one.end_reason ? el("div", { class: "dim" }, `ended: ${one.end_reason}`) : null),
-      el("td", {}, namePerson(one.author), one.ended_by ? el("div", { class: "dim" }, `${one.valid_to <= one.valid_from ? "undone" : "ended"} by ${namePerson(one.ended_by)}`) : null),
+      el("td", { class: "author" }, namePerson(one.author), one.ended_by ? el("div", { class: "dim" }, `${one.valid_to <= one.valid_from ? "undone" : "ended"} by ${namePerson(one.ended_by)}`) : null),
       el("td", {}, minute(one.valid_from)), el("td", {}, one.valid_to ? minute(one.valid_to) : "no end"),
       el("td", {}, one.ended_by || (!one.is_active && Date.parse(one.valid_to) < Date.now()) ? "" : el("button", { type: "button", onclick: () => this.switchOn(one) }, one.is_active ? "Include" : "Cancel"))));
-    $("#off").replaceChildren(el("thead", {}, el("tr", {}, heads.map((title) => (title ? el("th", { scope: "col" }, title) : el("td"))))),
+    redraw($("#off"), el("thead", {}, el("tr", {}, heads.map((title) => (title ? el("th", { scope: "col" }, title) : el("td"))))),
       el("tbody", {}, body.length ? body : el("tr", {}, el("td", { colspan: heads.length, class: "dim" }, this.withHistory ? "Nothing was ever excluded." : "Nothing is excluded."))));
   }
 }

@@ -1,5 +1,6 @@
 // Failed jobs of an exposure, with tracebacks. Equal failures are one entry, so that one cause does not fill the page.
 
+import { redraw } from "../shared/redraw.js";
 import { el } from "../shared/dom.js";
 import { DASH } from "../shared/format.js";
 
@@ -20,6 +21,6 @@ export function drawFailures(box, failures, camera) {
     return el("details", {}, el("summary", {}, el("span", { class: "state", "data-state": "failed" }, `${who} ${first.pipeline ?? ""}`), ` ${first.message}`,
       el("span", { class: "dim" }, ` ${first.code}, ${attempts} attempt${attempts === "1" ? "" : "s"}`)), ...names, el("pre", {}, first.traceback ?? "no traceback was kept"));
   };
-  box.replaceChildren(el("header", {}, el("h2", {}, "Failures"), el("span", { class: "dim" }, String(failures.length))),
+  redraw(box, el("header", {}, el("h2", {}, "Failures"), el("span", { class: "dim" }, String(failures.length))),
     ...[...alike.values()].sort((a, b) => b.length - a.length).map(entry));
 }

@@ -1,6 +1,7 @@
 // The focal plane of any camera on a canvas: every detector a cell, its state by shape, its number by colour.
 // Used for the newest exposure, for an exposure's page, and for other data arranged like the camera.
 
+import { smallest } from "../shared/type_sizes.js";
 import { ColourScale } from "../shared/colours.js";
 import { findLimit } from "../shared/limit_scale.js";
 import { el, fit, hideTip, paintable, showTip, theme } from "../shared/dom.js";
@@ -355,11 +356,11 @@ function label(context, look, ink, place, word, x, y, w, h) {
   context.fillStyle = ink;
   context.textAlign = "center";
   context.textBaseline = "top";
-  context.font = `${big ? 13 : 11}px ${look.family}`;
+  context.font = `${big ? 14 : smallest(11)}px ${look.family}`;
   context.fillText(place.name, x + w / 2, y + 6, w - 6);
   if (!word) return;
   context.textBaseline = "bottom";
-  context.font = `600 ${big ? 18 : 12}px ${look.family}`;
+  context.font = `600 ${big ? 18 : smallest(12)}px ${look.family}`;
   context.fillText(word, x + w / 2, y + h - 6, w - 6); // condensed if it is wider than its CCD
 }
 

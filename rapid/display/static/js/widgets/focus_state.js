@@ -1,6 +1,5 @@
 // What the stars say about the focus: its present state first, and then the night's periods of defocus.
 
-import { currentHeadline, isOutdated } from "../shared/advice.js";
 import { el } from "../shared/dom.js";
 import { number } from "../shared/format.js";
 
@@ -14,13 +13,15 @@ const link = (row) => el("a", { href: `/exposure/${row.exposure_id}` }, row.shor
  * @param {boolean} isAffected Whether it belongs to a period of defocus.
  */
 function describeState(row, isAffected) {
-  const { reason, advice, also } = currentHeadline(row);
-  const isPast = isOutdated(row);
+  const { reason, advice, also } = row.current.headline;
+  const isPast = row.current.is_outdated || row.current.currency !== "current";
   if (isAffected) {
     const title = isPast ? "The last exposure was not sharp" : "Not sharp";
     return [el("b", {}, title), " (", link(row), "). ", [reason, advice, ...also].join(" ")];
   }
-  if (row.checks.image_quality?.judgement !== "good") return ["The focus cannot be told from ", link(row), "."];
+  const width = row.checks.image_quality;
+  if (width?.judgement !== "good") return ["The focus cannot be told from ", link(row), "."];
+  if (width.is_wide) return ["The stars of ", link(row), " are wider than usual, although within your limit."];
   return [el("b", {}, isPast ? "In focus at the last exposure" : "In focus"), " (", link(row), ")."];
 }
 

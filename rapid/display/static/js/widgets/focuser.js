@@ -3,6 +3,7 @@
 import { $, el, go, setText } from "../shared/dom.js";
 import { number } from "../shared/format.js";
 import { sizeUnit } from "../shared/sizes.js";
+import { offerAcknowledgement } from "./acknowledge.js";
 import { colours, Plot } from "./plot.js";
 
 /**
@@ -13,6 +14,8 @@ import { colours, Plot } from "./plot.js";
  * @property {?number} error
  * @property {?number} current_position
  * @property {string} message
+ * @property {boolean} is_acknowledged
+ * @property {?number} exposure_id
  * @property {?string} physical_filter
  * @property {?number} temperature_c
  * @property {?Term} temperature_slope
@@ -143,6 +146,7 @@ export class FocuserPanels {
     const [first, ...rest] = advice.message.split(/(?<=\.) /);
     setText($("#advice"), isPast ? "The focus at the end of this night" : first);
     setText($("#advice-basis"), isPast ? `The advice at the time was “${advice.message}”` : rest.join(" "));
+    offerAcknowledgement(advice.action === "move" && !advice.is_acknowledged && !isPast ? advice.exposure_id : null);
     const { position, current_position: current, temperature_c: temperature, temperature_slope: slope } = advice;
     const conditions = [
       advice.physical_filter && `in ${advice.physical_filter}`,
@@ -150,7 +154,11 @@ export class FocuserPanels {
     ];
     const facts = [
       position !== null &&
-        makeFact("Best position", this.format(position, advice.error), conditions.filter(Boolean).join(" ")),
+        makeFact(
+          advice.error === null ? "Last position in focus" : "Best position",
+          this.format(position, advice.error),
+          conditions.filter(Boolean).join(" "),
+        ),
       current !== null && makeFact("Focuser", this.format(current), "during the newest exposure"),
       slope && this.makeTermFact("Temperature slope", slope, "/°C"),
       ...Object.entries(advice.filter_offsets).map(([name, term]) =>

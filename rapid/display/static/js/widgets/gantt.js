@@ -1,5 +1,6 @@
 // The timeline of an exposure's processing: a line for each detector and gather, with time from the closing of the shutter.
 
+import { smallest } from "../shared/type_sizes.js";
 import { el, fit, hideTip, paintable, showTip, theme } from "../shared/dom.js";
 import { number } from "../shared/format.js";
 import { pluralize } from "../shared/titles.js";
@@ -66,7 +67,7 @@ export class Gantt {
     const look = theme();
     const { x, scale } = this.axis(width);
     const step = STEPS.find((one) => one * scale >= 70) ?? 7200;
-    context.font = `11px ${look.family}`;
+    context.font = `${smallest(11)}px ${look.family}`;
     context.textBaseline = "alphabetic";
     context.textAlign = "center";
     for (let t = Math.ceil(this.range[0] / step) * step; t <= this.range[1]; t += step) {

@@ -7,7 +7,6 @@ import { learnClock } from "../shared/simulated_clock.js";
 
 let last = $("#boot") ? (boot().last ?? null) : null;
 let said = "";
-let isQuiet = false;
 
 /** Take over what the server knows of the newest image. Messages may come twice, so an older one changes nothing. */
 export function learnLast(found, { anew = false } = {}) {
@@ -36,16 +35,6 @@ export const lastTooOld = (nowMs) => (isObserving() ? tooOld(last, nowMs) : null
 /** No image is expected while the night is paused, or after its end. */
 const isObserving = () => (document.body.dataset.nightState ?? "observing") === "observing";
 
-/** Whether the advice on an exposure should still be followed: it has the newest final verdict, and its night goes on. */
-export function isAdviceCurrent(row) {
-  if (last?.current_id !== row.exposure_id || last.is_archival) return false;
-  if (!row.is_sky) return true; // calibrations are taken before the night begins
-  return document.body.dataset.nightState !== "ended" && !isQuiet;
-}
-
-/** Whether a newer exposure has taken the place of this one. */
-export const isEarlier = (row) => Boolean(last && row.version) && ![last.current_id, last.exposure_id].includes(row.exposure_id);
-
 /** Whether a later night has begun. */
 export const isPastNight = (dayObs) => last !== null && dayObs !== dayObsOf(last.exposure_id);
 
@@ -59,8 +48,7 @@ export function showAge(nowMs) {
   if (last?.is_archival) setText(node, `last image ${day(dayObsOf(last.exposure_id))}`);
   else if (!old) setText(node, last ? `last image ${span(nowMs - utcMs(last.at))} ago` : "no image yet");
   else if (node.textContent !== now) node.replaceChildren(el("b", {}, old.word), `, ${old.was}`);
-  isQuiet = last !== null && ageOf(last, nowMs).state === "quiet";
-  const state = [now, last?.current_id, isQuiet, document.body.dataset.nightState === "ended"].join();
+  const state = [now, last?.current_id, document.body.dataset.nightState === "ended"].join();
   if (state !== said) document.dispatchEvent(new Event("imageage"));
   said = state;
 }

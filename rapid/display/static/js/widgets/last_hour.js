@@ -2,7 +2,7 @@
 
 import { el, getJSON } from "../shared/dom.js";
 import { errorMessage } from "../shared/find.js";
-import { gently } from "../shared/live.js";
+import { loadPanel } from "../shared/panel_loader.js";
 
 /**
  * Return a function that updates the line. A burst of calls makes one request.
@@ -20,5 +20,7 @@ export function mountLastHour(line, getDayObs) {
     const hour = dayObs ? await getJSON(`/api/nights/${dayObs}/last-hour`) : null;
     show(hour?.text ?? "");
   };
-  return gently(load, (/** @type {unknown} */ error = null) => show(`not known: ${errorMessage(error)}`));
+  return loadPanel("the last hour", load, {
+    onError: (/** @type {unknown} */ error = null) => show(`not known: ${errorMessage(error)}`),
+  });
 }

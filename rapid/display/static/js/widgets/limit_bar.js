@@ -1,16 +1,19 @@
 // Try a limit, accept a suggested one, or remove one. The server says what a limit would reject.
 
 import { change } from "../shared/access.js";
+import { makeChangeButton, onSubmit } from "../shared/controls.js";
 import { el, getJSON, setText } from "../shared/dom.js";
 import { errorMessage, find } from "../shared/find.js";
-import { gently } from "../shared/live.js";
+import { loadPanel } from "../shared/panel_loader.js";
 import { namePerson } from "../shared/people.js";
 import { isPercent } from "../shared/percent.js";
+import { redraw } from "../shared/redraw.js";
 import { sizeUnit } from "../shared/sizes.js";
 import { pluralize } from "../shared/titles.js";
 
 /** @typedef {{requirement: string, limit: number}} Limit */
-/** @typedef {Limit & {n_checked: number, rejected: number[], n_kept: number}} Trial */
+/** @typedef {Limit & {n_checked: number, rejected: number[], n_kept: number, changes: Change[], n_bad: number[]}} Trial */
+/** @typedef {{before: string, after: string}} Change */
 
 /** @param {string} requirement */
 const scaleOf = (requirement) => (isPercent({ requirement }) ? 100 : 1);
@@ -21,9 +24,14 @@ const unitOf = (requirement) =>
   ({ image_quality: sizeUnit(), transparency: "%", sky: "× dark sky" })[requirement] ?? "";
 
 /** @param {Trial} trial */
-function describeEffect({ rejected, n_checked: nChecked, n_kept: nKept }) {
-  const kept = nKept ? `; your grade keeps ${nKept} more` : "";
-  return `would reject ${rejected.length} of ${pluralize(nChecked, "exposure")}${kept}`;
+function describeEffect({ changes, n_bad: [nBadBefore, nBadAfter], n_checked: nChecked, n_kept: nKept }) {
+  const counts = ["bad", "usable", "good"].flatMap((grade) => {
+    const count = changes.filter(({ after }) => after === grade).length;
+    return count ? [`${count} ${grade[0].toUpperCase()}${grade.slice(1)}`] : [];
+  });
+  const kept = nKept ? `; your grade keeps ${nKept} beyond it` : "";
+  const total = `${nBadAfter} of ${pluralize(nChecked, "exposure")} would be Bad, ${nBadBefore} now`;
+  return `would ${counts.length ? `make ${counts.join(" and ")}` : "change no grade"}: ${total}${kept}`;
 }
 
 export class LimitBar {
@@ -44,14 +52,12 @@ export class LimitBar {
     this.input = /** @type {HTMLInputElement} */ (find("input", this.form));
     this.apply = /** @type {HTMLButtonElement} */ (find(".primary", this.form));
     this.effect = find("output", this.form);
-    this.count = gently(
-      () => this.countRejects(),
-      (error = null) => setText(this.effect, errorMessage(error)),
-    );
-    this.reload = gently(
-      () => this.load(),
-      (error = null) => setText(this.notes, `The limits could not be read: ${errorMessage(error)}`),
-    );
+    this.count = loadPanel("the effect of the limit", () => this.countRejects(), {
+      onError: (error = null) => setText(this.effect, errorMessage(error)),
+    });
+    this.reload = loadPanel("the limits", () => this.load(), {
+      onError: (error = null) => setText(this.notes, `The limits could not be read: ${errorMessage(error)}`),
+    });
     const start = () => this.try({ requirement: this.quantity.value, limit: findLimit(this.quantity.value) });
     find("#limit-open").addEventListener("click", start);
     this.quantity.addEventListener("change", start);
@@ -63,10 +69,7 @@ export class LimitBar {
       event.preventDefault();
       this.try(null);
     });
-    this.form.addEventListener("submit", (event) => {
-      event.preventDefault();
-      if (this.trial) this.send("POST", this.url, this.trial);
-    });
+    onSubmit(/** @type {HTMLFormElement} */ (this.form), () => this.trial && this.send("POST", this.url, this.trial));
   }
 
   /** @param {?Limit} trial Null ends the trial. */
@@ -108,13 +111,9 @@ export class LimitBar {
    * @param {Limit} [limit]
    */
   async send(method, url, limit) {
-    try {
-      await change(method, url, limit && { requirement: limit.requirement, limit: limit.limit });
-      this.try(null);
-      this.reload.now();
-    } catch (error) {
-      this.notes.append(el("p", { class: "error", role: "alert" }, errorMessage(error)));
-    }
+    await change(method, url, limit && { requirement: limit.requirement, limit: limit.limit });
+    this.try(null);
+    this.reload.now();
   }
 
   /** @param {Limit} limit */
@@ -133,7 +132,7 @@ export class LimitBar {
         "p",
         {},
         `Limit of ${namePerson(author)}: ${this.describe({ requirement, limit })}`,
-        button("Remove", () => this.send("DELETE", `${this.url}/${id}`)),
+        makeChangeButton("Remove", () => this.send("DELETE", `${this.url}/${id}`), { "data-id": id }),
       ),
     );
     if (suggestion && this.describe(suggestion) !== this.declined) {
@@ -145,7 +144,7 @@ export class LimitBar {
       const review = button("Try it…", () => this.try(suggestion));
       lines.push(el("p", { id: "limit-suggestion" }, text, review, button("No, thanks", decline)));
     }
-    this.notes.replaceChildren(...lines);
+    redraw(this.notes, ...lines);
     if (this.trial) this.count.now();
   }
 }

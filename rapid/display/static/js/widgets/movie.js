@@ -3,7 +3,7 @@
 import { $, below, el, getJSON, setText } from "../shared/dom.js";
 import { nameOf } from "../shared/exposure_names.js";
 import { day } from "../shared/format.js";
-import { gently } from "../shared/live.js";
+import { loadPanel } from "../shared/panel_loader.js";
 
 export class MoviePlayer {
   constructor(panel, button, dayObs) {
@@ -23,20 +23,22 @@ export class MoviePlayer {
     this.video.requestVideoFrameCallback?.(eachFrame);
     this.video.addEventListener("error", () => this.video.getAttribute("src") && setText(this.note, "this browser cannot play the movie; download it instead"));
     button.addEventListener("click", () => (panel.hidden ? this.open() : this.close()));
-    this.look = gently(() => this.find()).now;
-    this.look();
+    this.look = loadPanel("the movie", () => this.find()).now;
   }
 
   /** Check for a movie or a newer one. */
   async find() {
+    if (this.panel.hidden) return; // asking for the movie has it made
     try {
       this.movie = await getJSON(`/api/nights/${this.dayObs}/movie`);
     } catch (error) {
       if (error.isTemporary) throw error;
       this.movie = null; // none yet; an event will announce it
     }
-    this.button.hidden = !this.movie;
-    if (this.movie && !this.panel.hidden && this.video.paused) this.load();
+    if (!this.movie) setText(this.note, "this night has no movie");
+    else if (!this.panel.hidden && this.video.paused) this.load();
+    if (this.movie && this.isOpening) this.video.play().catch(() => {}); // a browser may want a click on the picture first
+    this.isOpening = false;
   }
 
   load() {
@@ -51,16 +53,19 @@ export class MoviePlayer {
 
   open() {
     this.panel.hidden = false;
-    this.load();
-    this.video.play().catch(() => {}); // a browser may want a click on the picture first
+    this.isOpening = true;
+    setText(this.note, "making the movie…");
+    this.look();
   }
 
   close() {
     this.video.pause();
+    this.isOpening = false;
     this.panel.hidden = true;
   }
 
   step(by) {
+    if (!this.movie) return;
     this.video.pause();
     const rate = this.movie.frames_per_s;
     const at = Math.floor(this.video.currentTime * rate + 1e-6) + by;

@@ -20,7 +20,12 @@ export function describeNightState({ reason, by, at }) {
 
 /** @param {NightState} night */
 function askForState(night) {
-  const reason = el("input", { id: "night-reason", maxlength: 500, placeholder: "For example: high humidity" });
+  const reason = el("input", {
+    id: "night-reason",
+    name: "reason",
+    maxlength: 500,
+    placeholder: "For example: high humidity",
+  });
   /** @param {string} state */
   const send = (state) => change("PUT", "/api/night-state", { state, reason: reason.value }).then(announceChange);
   const others = Object.entries(ACTIONS).filter(([state]) => state !== night.state);

@@ -6,6 +6,7 @@ import { clock, firstOf, localClock, markOf, taiMs, utcMs } from "../shared/form
 import { shownNumber, shownValue } from "../shared/percent.js";
 import { pluralize } from "../shared/titles.js";
 import {
+  chooseStatistic,
   findEvents,
   findFaultPeriods,
   findProblemLane,
@@ -154,6 +155,7 @@ export class NightTimeline {
     const rank = (tile) => (order.includes(tile.id) ? order.indexOf(tile.id) : order.length);
     const tiles = this.camera.tiles[rows[0]?.row.is_sky === false ? "calibration" : "sky"];
     const series = tiles
+      .map((tile) => chooseStatistic(rows, tile))
       .map((tile, position) => ({ tile, position, points: makeSeries(rows, tile, this.camera.goals) }))
       .filter(({ points }) => points.length);
     this.showLaneButtons(series.map(({ tile }) => tile));

@@ -93,7 +93,8 @@ export class Plot {
       context.fillRect(frame.left, a, width - frame.left - RIGHT, b - a);
       context.globalAlpha = 1;
     }
-    for (const mark of this.marks) this.drawMark(context, look, frame, mark, height);
+    this.labelSpans = [];
+    for (const mark of [...this.marks].reverse()) this.drawMark(context, look, frame, mark, height);
     for (const one of this.series) this.drawSeries(context, look, frame, one);
     context.restore();
   }
@@ -143,7 +144,13 @@ export class Plot {
     if (!mark.label) return;
     context.textBaseline = "top";
     context.textAlign = x > this.canvas.clientWidth * 0.7 ? "right" : "left";
-    context.fillText(mark.label, x + (context.textAlign === "left" ? 4 : -4), TOP - 4);
+    const width = context.measureText(mark.label).width + 8;
+    const left = context.textAlign === "left" ? x : x - width;
+    // A label takes the first free line. The last marks come first, and get the space if there is not enough.
+    const row = [0, 1, 2].find((row) => !this.labelSpans.some((span) => span.row === row && span.left < left + width && left < span.right));
+    if (row === undefined) return;
+    this.labelSpans.push({ row, left, right: left + width });
+    context.fillText(mark.label, x + (context.textAlign === "left" ? 4 : -4), TOP - 4 + 15 * row);
   }
 
   drawSeries(context, look, frame, one) {

@@ -1,5 +1,6 @@
 // Process an exposure again with a request, and show its progress.
 
+import { onSubmit } from "../shared/controls.js";
 import { change } from "../shared/access.js";
 import { el, setText } from "../shared/dom.js";
 
@@ -18,23 +19,16 @@ export function startReprocess(button, panel, { id, pipeline, names, opened }) {
     setText(what, one === null ? `all CCDs, ${pipeline()}` : `only ${names(one)}, ${pipeline()}`);
     if (!panel.hidden) label.focus();
   });
-  form.addEventListener("submit", async (event) => {
-    event.preventDefault();
-    go.disabled = true;
-    setText(note, "submitting…");
+  form.append(el("p", { class: "error", role: "alert", hidden: true }));
+  onSubmit(form, async () => {
+    setText(note, "");
     const one = opened();
     const body = {
       select: { exposures: [id] }, pipeline: pipeline(), reuse: reuse.checked,
       ...(one === null ? {} : { detectors: names(one) }), ...(label.value.trim() ? { label: label.value.trim() } : {}),
     };
-    try {
-      const answer = await change("POST", "/api/requests", body);
-      note.replaceChildren("Accepted: ", el("a", { href: `/requests?id=${encodeURIComponent(answer.id ?? answer.request_id)}` }, `request ${answer.id ?? answer.request_id}`),
-        ". Its results are kept beside the night's own.");
-    } catch (error) {
-      setText(note, error.message);
-    } finally {
-      go.disabled = false;
-    }
+    const { request } = await change("POST", "/api/requests", body);
+    note.replaceChildren("Accepted: ", el("a", { href: `/requests?id=${encodeURIComponent(request.request_id)}` }, `request ${request.request_id}`),
+      ". Its results are kept beside the night's own.");
   });
 }

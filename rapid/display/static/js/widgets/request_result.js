@@ -1,8 +1,8 @@
 // The overview at the top of a request's details: its main numbers, and a bar chart that compares its exposures.
 
 import { el } from "../shared/dom.js";
-import { seqNumOf } from "../shared/exposure_ids.js";
-import { number, seq } from "../shared/format.js";
+import { nameOf } from "../shared/exposure_names.js";
+import { number } from "../shared/format.js";
 import { quantityOf } from "../shared/quantities.js";
 import { formatSize } from "../shared/sizes.js";
 import { makeBars } from "./bars.js";
@@ -12,6 +12,7 @@ import { makeCard } from "./cards.js";
 /**
  * @typedef {object} Answer
  * @property {?Record<string, number | string | null>} focus
+ * @property {{note: string}} [focus_surface]
  * @property {{exposure_id: number, n_finished: number, n_expected: number, metrics: Record<string, unknown>}[]} exposures
  */
 
@@ -37,7 +38,7 @@ function makeFocusCards(focus) {
 function makeChart(exposures, camera) {
   const key = CHARTED_METRICS.find((name) => exposures.some(({ metrics }) => typeof metrics[name] === "number"));
   if (!key || exposures.length > MAX_BARS) return null;
-  const names = exposures.map(({ exposure_id: id }) => seq(seqNumOf(id)));
+  const names = exposures.map(({ exposure_id: id }) => nameOf(id));
   const values = exposures.map(({ metrics }) => metrics[key]);
   return makeBars(names, values, quantityOf(key, camera), "exposure");
 }
@@ -46,7 +47,7 @@ function makeChart(exposures, camera) {
  * @param {Answer} answer
  * @param {Camera} camera
  */
-export function makeRequestResult({ focus, exposures }, camera) {
+export function makeRequestResult({ focus, focus_surface: surface, exposures }, camera) {
   if (!exposures.length) return null;
   const nFinished = exposures.reduce((sum, exposure) => sum + exposure.n_finished, 0);
   const nExpected = exposures.reduce((sum, exposure) => sum + exposure.n_expected, 0);
@@ -55,5 +56,6 @@ export function makeRequestResult({ focus, exposures }, camera) {
     makeCard("Exposures", new Set(exposures.map((exposure) => exposure.exposure_id)).size),
     makeCard("CCDs processed", `${nFinished} of ${nExpected}`, "", nFinished < nExpected ? "warn" : null),
   ].filter(Boolean);
-  return el("div", { class: "span" }, el("div", { class: "counts" }, cards), makeChart(exposures, camera));
+  const tilt = surface ? [el("p", {}, surface.note)] : [];
+  return el("div", { class: "span" }, el("div", { class: "counts" }, cards), tilt, makeChart(exposures, camera));
 }

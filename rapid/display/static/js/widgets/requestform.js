@@ -1,12 +1,14 @@
 // The form of a new request. It also shows its contents as JSON for scripts.
 
-import { change, clearErrors, showError } from "../shared/access.js";
+import { change } from "../shared/access.js";
 import { getCurrentNight } from "../shared/current_night.js";
 import { $, el, setText } from "../shared/dom.js";
-import { checkExposureNumbers, expandExposureNumbers, replaceExposureNames } from "../shared/exposure_numbers.js";
+import { findExposures } from "../shared/exposure_names.js";
+import { onSubmit } from "../shared/controls.js";
+import { loadPanel } from "../shared/panel_loader.js";
 import { combinationTitle, imageTypeTitle, pipelineTitle, priorityTitle } from "../shared/titles.js";
 
-const WAYS = [["exposures", "numbers"], ["group", "GROUPID"], ["next", "next exposures"], ["sequence", "whole sequence"], ["time", "time range"]];
+const WAYS = [["exposures", "names"], ["group", "GROUPID"], ["next", "next exposures"], ["sequence", "whole sequence"], ["time", "time range"]];
 const OF_ANY_REQUEST = /^(select|analysis|label|deadline_s|client_key|config)/;
 
 export class RequestForm {
@@ -16,10 +18,7 @@ export class RequestForm {
     this.build();
     root.addEventListener("input", () => this.review());
     root.addEventListener("change", () => this.review());
-    root.addEventListener("submit", (event) => {
-      event.preventDefault();
-      this.send();
-    });
+    onSubmit(root, () => this.send());
     this.review();
   }
 
@@ -38,13 +37,11 @@ export class RequestForm {
     const { image_types: types, pipelines, combines, priorities, analyses } = this.facts;
     const text = (attributes) => el("input", { autocomplete: "off", spellcheck: "false", ...attributes });
     const way = el("div", { class: "segments", role: "radiogroup", "aria-label": "Which exposures" }, WAYS.map(([value, title], at) => el("label", {}, el("input", { type: "radio", name: "way", value, checked: !at }), el("span", {}, title))));
-    const dayObs = getCurrentNight();
-    const example = dayObs ? `20-24, or ${dayObs}00020` : "2026112000012-2026112000020";
     this.ways = {
-      exposures: this.field("select.exposures", "exposures", text({ placeholder: example })),
+      exposures: this.field("select.exposures", "exposures", text({ placeholder: "files, times, numbers, ids or ranges" })),
       group: el("div", {}, this.field("select.group.group_id", "GROUPID", text({})), this.field("select.group.n", "how many", text({ class: "short", inputmode: "numeric" }), "default: MAXINDEX of the header")),
       next: el("div", {}, this.field("select.next.n", "how many", text({ class: "short", inputmode: "numeric", value: "1" })), this.field("select.next.image_type", "image type", el("select", {}, this.options("any", types, imageTypeTitle)))),
-      sequence: this.field("select.sequence.of", "any exposure in the sequence", text({ inputmode: "numeric" })),
+      sequence: this.field("select.sequence.of", "any exposure in the sequence", text({})),
       time: el("div", {},
         this.field("analysis", "analysis to run", el("select", {}, this.options("", analyses).slice(1))),
         this.field("select.time.0", "from", text({ value: "30m" }), "an age, or UTC: 2026-11-21 03:00"),
@@ -85,14 +82,15 @@ export class RequestForm {
   }
 
   /** The request in the form; throws an error with its field. */
-  spec() {
+  async spec() {
     const value = (path) => this.inputs.get(path).value.trim();
     const way = this.way();
-    const select = {
-      exposures: () => ({ exposures: expandExposureNumbers(value("select.exposures"), getCurrentNight()).split(/[,;\s]+/).filter(Boolean).map((item) => (/^\d+$/.test(item) ? Number(item) : item)) }),
+    const find = (path) => findExposures(value(path), getCurrentNight(), path);
+    const select = await {
+      exposures: async () => ({ exposures: (await find("select.exposures")).items }),
       group: () => ({ group: { group_id: value("select.group.group_id"), n: this.number("select.group.n") } }),
       next: () => ({ next: { n: this.number("select.next.n"), image_type: value("select.next.image_type") || undefined } }),
-      sequence: () => ({ sequence: { of: this.number("select.sequence.of", expandExposureNumbers(value("select.sequence.of"), getCurrentNight())) } }),
+      sequence: async () => ({ sequence: { of: (await find("select.sequence.of")).exposure_ids[0] } }),
       time: () => ({ time: [value("select.time.0"), value("select.time.1")] }),
     }[way]();
     const spec = { version: 1, select };
@@ -125,28 +123,15 @@ export class RequestForm {
     const way = this.way();
     for (const [name, box] of Object.entries(this.ways)) box.hidden = name !== way;
     for (const [path, input] of this.inputs) if (!OF_ANY_REQUEST.test(path)) input.parentElement.hidden = way === "time";
-    try {
-      setText(this.body, JSON.stringify(this.spec(), null, 2));
-    } catch {
-      setText(this.body, "the settings are not valid JSON");
-    }
+    this.showSpec();
   }
 
+  showSpec = loadPanel("the names of the exposures", async () => setText(this.body, JSON.stringify(await this.spec(), null, 2)), { onError: (error) => setText(this.body, `${error.field ?? "form"}: ${error.message}`) });
+
   async send() {
-    clearErrors(this.root);
     setText(this.note, "");
-    const button = $("#send", this.root);
-    button.disabled = true;
-    try {
-      for (const input of [this.inputs.get("select.exposures"), this.inputs.get("select.sequence.of")]) input.value = await replaceExposureNames(input.value, getCurrentNight());
-      if (this.way() === "exposures") await checkExposureNumbers(this.inputs.get("select.exposures").value, getCurrentNight(), "select.exposures");
-      const { request } = await change("POST", "/api/requests", this.spec());
-      setText(this.note, request.state === "posted" ? "Submitted. It starts as soon as it has been checked." : `The request is ${request.state}. Its progress is in the list.`);
-      this.onSent(request);
-    } catch (error) {
-      showError(this.root, error, this.rest);
-    } finally {
-      button.disabled = false;
-    }
+    const { request } = await change("POST", "/api/requests", await this.spec());
+    setText(this.note, request.state === "posted" ? "Submitted. It starts as soon as it has been checked." : `The request is ${request.state}. Its progress is in the list.`);
+    this.onSent(request);
   }
 }

@@ -62,7 +62,7 @@ export class Review {
   /** Changes are sent one after the other, so that fast keys keep their order. */ sending = Promise.resolve();
   /** The number of changes that the display has not confirmed yet. */ nSending = 0;
   /** @type {Map<number, string>} The names of the exposures whose last grade could not be saved. */ failed = new Map();
-  /** Whether the selection is being collected with X, so that it stays while the cursor moves. */ isCollecting = false;
+  /** Whether X has marked an exposure, so that even a selection of one stays while the cursor moves. */ isCollecting = false;
   /** @type {number[]} The selection that Undo has restored. The outcome already gives its size. */ restored = [];
   outcome = "";
 
@@ -145,8 +145,10 @@ export class Review {
   move(by, isRange = false) {
     const next = this.rows[this.position < 0 ? 0 : Math.min(Math.max(this.position + by, 0), this.rows.length - 1)];
     if (!next) return;
+    // One click only places the cursor, and nobody has asked for the selection that Undo has restored.
+    const isPassing = this.isRestored || (this.selected.size === 1 && !this.isCollecting);
     if (isRange) this.pick(next.exposure_id, true);
-    else if (!this.isCollecting) this.selected.clear();
+    else if (isPassing) this.selected.clear();
     this.cursor = next.exposure_id;
     this.update();
     this.listeners.onMove();
@@ -174,7 +176,7 @@ export class Review {
       try {
         grading.entries = await changeAtOnce("POST", `${this.url}/grades`, body);
       } catch (error) {
-        this.done = this.done.filter((other) => other !== grading);
+        // It stays the step to undo, or the next Z would retract an older grade.
         for (const row of targets) this.failed.set(row.exposure_id, row.short_name);
         throw error;
       }
@@ -225,12 +227,15 @@ export class Review {
     }
   }
 
+  /** Whether the selection is the one that Undo has restored. */
+  get isRestored() {
+    return this.restored.length === this.selected.size && this.restored.every((id) => this.selected.has(id));
+  }
+
   /** What is selected or was done last, and what is not saved. */
   get status() {
     const parts = [];
-    const isRestored =
-      this.restored.length === this.selected.size && this.restored.every((id) => this.selected.has(id));
-    if (this.selected.size && !isRestored) parts.push(`${this.selected.size} selected`);
+    if (this.selected.size && !this.isRestored) parts.push(`${this.selected.size} selected`);
     if (this.nSending) parts.push(`Saving ${pluralize(this.nSending, "change")}…`);
     if (!parts.length) parts.push(this.outcome);
     if (this.failed.size) {

@@ -1,6 +1,6 @@
 // Derive what the timeline shows from the rows of a night: series, fault periods and events.
 
-import { findMetricCheck } from "../shared/checks.js";
+import { findGradedStatistic, findMetricCheck } from "../shared/checks.js";
 import { firstOf, number, utcMs } from "../shared/format.js";
 import { namePerson } from "../shared/people.js";
 import { toNightTime } from "../shared/simulated_clock.js";
@@ -73,6 +73,22 @@ export function placeOnAxis(rows) {
   const consequence = isByOrder ? ", so the axis shows the order of the exposures" : ` and ${is} not plotted`;
   const note = `${pluralize(nUndated, "exposure")} ${has} no start time in the header${consequence}.`;
   return { placed, isByOrder, note: nUndated ? note : "" };
+}
+
+/**
+ * Return the tile with the statistic that a limit grades in the place of the median, unless that has a limit too.
+ * @param {TimedRow[]} rows
+ * @param {Tile} tile
+ * @returns {Tile}
+ */
+export function chooseStatistic(rows, tile) {
+  const name = REQUIREMENTS[tile.id]
+    ? null
+    : findGradedStatistic(
+        rows.map(({ row }) => row),
+        tile.keys,
+      );
+  return name ? { ...tile, keys: [name], title: `${tile.title}, ${name.split("_").at(-1)}` } : tile;
 }
 
 /**

@@ -1,25 +1,28 @@
 // A metric of a detector's amps over months, with alarms and changes of calibs.
 
+import { redraw } from "../shared/redraw.js";
+import { askForReason } from "./change_dialog.js";
 import { change } from "../shared/access.js";
 import { $, el, getJSON, go, setText } from "../shared/dom.js";
 import { setOptions } from "../shared/options.js";
 import { seqNumOf } from "../shared/exposure_ids.js";
-import { number, seq, taiMs, utcMs } from "../shared/format.js";
-import { gently } from "../shared/live.js";
+import { number, seq, taiMs } from "../shared/format.js";
+import { loadPanel } from "../shared/panel_loader.js";
 import { quantityOf } from "../shared/quantities.js";
-import { ask } from "../shared/orders.js";
+import { pluralize } from "../shared/titles.js";
 import { colours, Plot } from "./plot.js";
+import { fillTrendMenu } from "./trend_menu.js";
 
+const [REFRESH_MS, ALARM_DELAY_MS] = [5000, 45_000];
+
+let [loader, pause, lateRefresh, isStale] = [null, 0, 0, false];
 let camera = null;
 let plot = null;
 let metrics = [];
 const wanted = { metric: null, detector: null, amp: "" };
 
 const idOf = (one) => [one.metric, one.image_type, one.condition, one.pipeline].join("|");
-const labelOf = (one) => {
-  const { title, unit } = quantityOf(one.metric, camera);
-  return `${title}${unit || one.unit ? ` [${unit || one.unit}]` : ""}, ${one.is_master ? "master " : ""}${one.image_type}${one.condition ? ` ${one.condition}` : ""}`;
-};
+const isOfSky = (one) => one.image_type === "science";
 const dayMs = (dayObs) => Date.UTC(Math.floor(dayObs / 10_000), (Math.floor(dayObs / 100) % 100) - 1, dayObs % 100, 12);
 
 export function startTrends(theCamera, { detector }) {
@@ -31,22 +34,48 @@ export function startTrends(theCamera, { detector }) {
   $("#trend-metric").addEventListener("change", (event) => showTrend({ metric: event.target.value }));
   $("#trend-amp").addEventListener("change", (event) => showTrend({ amp: event.target.value }));
   document.addEventListener("themechange", () => showTrend({}));
-  gently(load, (error) => {
+  $("#trend-search").addEventListener("input", searchMetrics);
+  loader = loadPanel("the trends", load, { onError: (error) => {
     $("#trend-panel").hidden = false;
     setText($("#trend-note"), error.status === 404 ? "trends are not available" : error.message);
-  }).now();
+  } });
+  loader.now();
+}
+
+/** Load new values at once, and then at most every few seconds. The last load also gets the alarms, which come later. */
+export function refreshTrends() {
+  clearTimeout(lateRefresh);
+  lateRefresh = setTimeout(loader, ALARM_DELAY_MS);
+  isStale = true;
+  if (!pause) refreshIfStale();
+}
+
+function refreshIfStale() {
+  pause = isStale ? setTimeout(refreshIfStale, REFRESH_MS) : 0;
+  if (isStale) loader();
+  isStale = false;
 }
 
 async function load() {
   metrics = (await getJSON("/api/trends/metrics")).series;
-  setText($("#trend-note"), "");
-  const select = $("#trend-metric");
-  select.replaceChildren(...metrics.map((one) => el("option", { value: idOf(one), title: quantityOf(one.metric, camera).description }, labelOf(one))));
-  if (!metrics.length) select.replaceChildren(el("option", {}, "no trend yet"));
   $("#trend-panel").hidden = !metrics.length;
   wanted.metric ??= metrics.length ? idOf(metrics.find((one) => /read_noise/.test(one.metric)) ?? metrics[0]) : null;
-  if (wanted.metric) select.value = wanted.metric;
+  fillMenu();
   await Promise.all([showTrend({}), showAlarms()]);
+}
+
+/** Fill the menu with the metrics that fit the search, and the one that is shown. Return the former. */
+function fillMenu() {
+  const entries = metrics.map((one) => ({ ...one, id: idOf(one), quantity: quantityOf(one.metric, camera) }));
+  return fillTrendMenu($("#trend-metric"), entries, $("#trend-search").value, wanted.metric);
+}
+
+function searchMetrics() {
+  const found = fillMenu();
+  if (!found.length || found.includes(wanted.metric)) return;
+  wanted.metric = found[0];
+  fillMenu();
+  showTrend({});
 }
 
 /** Show another metric, detector or amp; others stay as they are. */
@@ -56,7 +85,7 @@ export function showTrend(change_) {
   return reloadTrend();
 }
 
-const reloadTrend = gently(loadTrend, (error) => plot.show({ series: [], empty: error.message })).now;
+const reloadTrend = loadPanel("the trend", loadTrend, { onError: (error) => plot.show({ series: [], empty: error.message }) }).now;
 
 async function loadTrend() {
   if (wanted.detector !== null) $("#trend-detector").value = String(wanted.detector);
@@ -65,15 +94,40 @@ async function loadTrend() {
     plot.show({ series: [], empty: "No trend yet: it begins with the first calibration exposures" });
     return;
   }
-  $("#trend-metric").value = wanted.metric;
+  fillMenu();
+  $("#trend-detector").disabled = $("#trend-amp").disabled = isOfSky(one);
   const asked = `${wanted.metric} ${wanted.detector}`;
   const query = new URLSearchParams({ metric: one.metric, detector: wanted.detector, image_type: one.image_type, condition: one.condition, pipeline: one.pipeline });
   const found = await getJSON(`/api/trends/series?${query}`);
   if (asked !== `${wanted.metric} ${wanted.detector}`) return;
-  const quantity = quantityOf(one.metric, camera);
+  const quantity = quantityOf(found.metric, camera);
   Object.assign(plot.y, { title: quantity.title, unit: quantity.unit || one.unit, decimals: Math.max(quantity.decimals, 3) });
   plot.name = `${quantity.title} of ${found.detector_name ?? wanted.detector}`;
-  draw(found);
+  if (isOfSky(one)) drawSky(found);
+  else draw(found);
+}
+
+/** Exposures without a time in the header are placed side by side in their order. */
+const when = (one, at) => (one.times?.[at] ? taiMs(one.times[at]) : dayMs(one.days[at]) + seqNumOf(one.exposures[at]) * 864);
+
+/** Draw a metric of whole exposures, with a series for each filter, and its limit. */
+function drawSky(found) {
+  const { pink, ...others } = colours();
+  const [hues, shapes] = [Object.values(others), ["dot", "diamond", "square"]];
+  const series = found.series.map((one, index) => ({
+    name: one.key.condition || "no filter",
+    shape: shapes[Math.floor(index / hues.length) % shapes.length],
+    colour: hues[index % hues.length],
+    points: one.amps[""].map((y, at) => ({ x: when(one, at), y, pick: one.exposures[at], title: one.key.condition, tip: [String(one.days[at])] })),
+  }));
+  const times = series.flatMap(({ points }) => points.map(({ x }) => x));
+  const { limit } = found.series[0];
+  const ends = [Math.min(...times), Math.max(...times)].map((x) => ({ x, y: limit }));
+  if (limit !== null) series.push({ name: `limit ${limit}`, shape: "line", colour: pink, points: ends });
+
+  plot.show({ series });
+  setText($("#trend-note"), pluralize(times.length, "exposure"));
+  $("#trend-legend").replaceChildren(...series.map(({ name, shape, colour }) => el("span", {}, el("i", { class: shape === "line" ? "bar" : shape, style: `--hue: ${colour}` }), name)));
 }
 
 function draw(found) {
@@ -81,8 +135,6 @@ function draw(found) {
   const amps = [...new Set(found.series.flatMap((one) => Object.keys(one.amps)))].sort();
   const select = $("#trend-amp");
   setOptions(select, [el("option", { value: "" }, "all amplifiers"), ...amps.filter(Boolean).map((amp) => el("option", { value: amp }, amp))], wanted.amp);
-  // Exposures without a time in the header are placed side by side in their order.
-  const when = (one, at) => (one.times?.[at] ? taiMs(one.times[at]) : dayMs(one.days[at]) + seqNumOf(one.exposures[at]) * 864);
   const pointsOf = (amp) => found.series.flatMap((one) => (one.amps[amp] ?? []).map((value, at) => (value === null ? null : { x: when(one, at), y: value, pick: one.exposures[at], title: `${amp || "detector"} ${seq(seqNumOf(one.exposures[at]))}`, tip: [String(one.days[at]), ...(one.times?.[at] ? [] : ["no start time"])] })).filter(Boolean));
   const series = amps.filter((amp) => amp !== select.value).map((amp) => ({ name: amp || "detector", shape: select.value ? "ring" : "dot", colour: select.value ? hue.grey : hue.blue, joined: !select.value, points: pointsOf(amp) }));
   if (select.value) series.push({ name: select.value, shape: "dot", colour: hue.orange, joined: true, points: pointsOf(select.value) });
@@ -90,7 +142,7 @@ function draw(found) {
   plot.show({
     series,
     marks: [
-      ...(found.calibs ?? []).map((calib) => ({ x: utcMs(calib.valid_from), label: `${calib.kind} v${calib.version}`, colour: hue.green, dashed: true })),
+      ...(found.calibs ?? []).map((calib) => ({ x: taiMs(calib.valid_from), label: `${calib.kind} v${calib.version}`, colour: hue.green, dashed: true })),
       ...alarms.map((alarm) => ({ x: dayMs(alarm.onset_day), wide: (alarm.onset_error_days ?? 0) * 86_400_000, label: `${alarm.kind} ${alarm.amp ?? ""}`, colour: hue.pink })),
     ],
     empty: "Nothing measured for this CCD",
@@ -105,19 +157,14 @@ export async function showAlarms() {
   try {
     ({ alarms } = await getJSON("/api/trends/alarms?state=open"));
   } catch (error) {
-    if (error.status !== 404) setText($("#n-alarms"), error.message);
+    if (error.status !== 404) return setText($("#n-alarms"), error.message);
   }
   setText($("#n-alarms"), `${alarms.length} open`);
   $("#alarms").toggleAttribute("data-empty", !alarms.length);
-  $("#alarms").replaceChildren(
+  redraw($("#alarms"),
     el("thead", {}, el("tr", {}, ["Since", "CCD or amplifier", "Metric", "Kind", "Change", "Description", ""].map((text) => (text ? el("th", { scope: "col" }, text) : el("td"))))),
     el("tbody", {}, alarms.length ? alarms.map((alarm) => el("tr", {}, el("td", {}, String(alarm.onset_day)),
-      el("td", {}, alarm.detector === null || alarm.detector === undefined ? alarm.raft || "the camera" : el("button", { type: "button", class: "plain", onclick: () => showTrend({ metric: metrics.map(idOf).find((id) => id.startsWith(`${alarm.metric}|${alarm.image_type}|`)) ?? wanted.metric, detector: alarm.detector, amp: alarm.amp ?? "" }) }, [alarm.detector_name, alarm.amp].filter(Boolean).join(" "))),
+      el("td", {}, alarm.detector === null || alarm.detector === undefined ? alarm.raft || "the camera" : el("button", { type: "button", class: "plain", onclick: () => showTrend({ metric: idOf(alarm), detector: alarm.detector, amp: alarm.amp ?? "" }) }, [alarm.detector_name, alarm.amp].filter(Boolean).join(" "))),
       el("td", {}, quantityOf(alarm.metric, camera).title), el("td", {}, alarm.kind), el("td", { class: "num" }, `${number(alarm.size, 3)} ± ${number(alarm.size_error, 3)}`), el("td", { class: "wrap" }, alarm.text),
-      el("td", {}, el("button", { type: "button", "aria-label": `Acknowledge alarm ${alarm.id}`, onclick: async () => {
-        const reason = await ask("Acknowledge this alarm?", { needed: true });
-        if (reason === null) return;
-        await change("POST", `/api/trends/alarms/${alarm.id}/acknowledge`, { reason }).catch((error) => setText($("#n-alarms"), error.message));
-        await showAlarms();
-      } }, "Acknowledge…")))) : el("tr", {}, el("td", { colspan: 7, class: "dim" }, "No open alarms"))));
+      el("td", {}, el("button", { type: "button", "aria-label": `Acknowledge alarm ${alarm.id}`, onclick: () => askForReason("Acknowledge this alarm?", (reason) => change("POST", `/api/trends/alarms/${alarm.id}/acknowledge`, { reason }).then(showAlarms), { isRequired: true }) }, "Acknowledge…")))) : el("tr", {}, el("td", { colspan: 7, class: "dim" }, "No open alarms"))));
 }

@@ -1,10 +1,11 @@
 // The verdict on an exposure: word, reason and advice. A click shows the evidence.
 
-import { isOutdated, listAcknowledged } from "../shared/advice.js";
+import { isPast } from "../shared/current.js";
 import { $, el, elsewhere, getJSON, setText } from "../shared/dom.js";
 import { markOf, number } from "../shared/format.js";
 import { isPercent, shownValue } from "../shared/percent.js";
-import { showStaleness } from "./currency.js";
+import { offerAcknowledgement } from "./acknowledge.js";
+import { showStaleness, STALE_WORDS } from "./currency.js";
 
 export const JUDGED = new Set(["good", "usable", "bad", "cannot_tell"]);
 
@@ -33,9 +34,6 @@ export function insteadOf(said, row, { mark, word }) {
   return { ...said, mark, word, grade: word, qualifier: "", reason, advice, so_far: null, also: [], unchecked: [], missing: [] };
 }
 
-/** Hide the focus correction beside the banner once it is outdated. */
-export const markOutdated = (row) => $("#verdict").toggleAttribute("data-outdated", isOutdated(row));
-
 /** Paint the banner and the tab's title. `problem` is the reason why the next image would not be processed. */
 export function showVerdict(headline, problem = null, row = null, staleness = null) {
   const box = $("#verdict");
@@ -44,8 +42,11 @@ export function showVerdict(headline, problem = null, row = null, staleness = nu
   box.dataset.soFar = headline.so_far ?? "";
   showWord($(".word", box), headline);
   showStaleness(staleness);
+  box.toggleAttribute("data-outdated", Boolean(row?.current.is_outdated));
+  const hasMove = row?.current.actions.some(({ state, value, is_in_alert }) => state === "open" && value !== null && !is_in_alert);
+  offerAcknowledgement(hasMove ? row.exposure_id : null);
   const newest = staleness?.newest ?? headline;
-  const tab = staleness?.kind === "waiting" ? "◐ Waiting" : `${SIGNS[markOf(newest)] ?? "○"} ${newest.word}`;
+  const tab = STALE_WORDS[staleness?.kind] ? `◐ ${STALE_WORDS[staleness.kind]}` : `${SIGNS[markOf(newest)] ?? "○"} ${newest.word}`;
   titleOfVerdict = [tab, !staleness && isNow() && row?.short_name, PAGE_TITLE].filter(Boolean).join(" · ");
   showTitle();
   box.dataset.plain = String(headline.is_plain);
@@ -60,17 +61,19 @@ export function showVerdict(headline, problem = null, row = null, staleness = nu
 
 const SMALLEST = 0.5;
 
-/** Make the text of the banner as small as needed: its height stays, so that nothing below ever moves. */
+/** Make the text of the banner as small as needed: its height stays, unless even the smallest readable text needs more. */
 function fit(box) {
+  box.removeAttribute("data-overfull");
   shrink($(".say", box), (say) => $(".word", say).getBoundingClientRect().height <= Math.min(box.clientHeight, say.clientHeight + 1) && say.scrollWidth <= say.clientWidth + 1);
-  shrink($(".because", box), (text) => text.scrollHeight <= text.clientHeight + 1);
+  box.toggleAttribute("data-overfull", !shrink($(".because", box), (text) => text.scrollHeight <= text.clientHeight + 1));
 }
 
 function shrink(node, doesFit) {
   for (let size = 1; size >= SMALLEST; size -= 0.1) {
     node.style.setProperty("--fit", size.toFixed(1));
-    if (doesFit(node)) return;
+    if (doesFit(node)) return true;
   }
+  return false;
 }
 
 for (const part of document.querySelectorAll("#verdict, #verdict-actions")) new ResizeObserver(() => requestAnimationFrame(() => fit($("#verdict")))).observe(part);
@@ -93,12 +96,12 @@ export const limitOf = (check) => `${check.is_upper ? "at most" : "at least"} ${
 export const levelOf = (level, { requirement, unit, decimals = null }) => shownValue(level, { requirement, unit, decimals: decimals ?? digitsOf(level) });
 const table = (rows, head) => el("table", { class: "evidence" }, head && el("tr", {}, head.map((word) => el("th", { scope: "col" }, word))), rows.map((row) => el("tr", {}, row.map((cell) => el("td", {}, cell)))));
 
-function causeOf(cause, meaning, isPast) {
+function causeOf(cause, meaning, isHistory) {
   const advice = meaning?.todo && (cause.advice || meaning.todo); // only for a missed requirement
   return el("section", {},
     el("h2", { class: "subhead" }, meaning?.is_minor ? `${cause.text} (usual for this camera and filter)` : cause.text),
     meaning && el("p", {}, meaning.meaning),
-    advice && (isPast ? el("p", { class: "dim" }, `The advice at the time was “${advice}”`) : el("p", { class: "todo" }, advice)),
+    advice && (isHistory ? el("p", { class: "dim" }, `The advice at the time was “${advice}”`) : el("p", { class: "todo" }, advice)),
     table(cause.evidence.map((one) => [one.what, measured(one)])),
     meaning?.link && el("p", {}, el("a", { href: elsewhere(meaning.link), target: "_blank", rel: "noopener" }, `${meaning.title}: troubleshooting page`)));
 }
@@ -108,7 +111,7 @@ export function evidence({ headline, verdict, explanations }, { row = null, isFo
   const meaning = new Map(explanations.map((one) => [one.kind, one]));
   if (!verdict) return [el("p", {}, headline.reason || "There is no verdict yet."), headline.advice && el("p", { class: "todo" }, headline.advice)].filter(Boolean);
   const checks = verdict.checks.map((check) => [
-    el("span", { class: "mark", "data-mark": check.judgement, title: meaning.get(check.requirement)?.meaning }, check.title),
+    el("span", { class: "mark", "data-mark": check.judgement, title: meaning.get(check.requirement)?.meaning }, check.title.replace(/ at the zenith$/, "$& and 500 nm")),
     checkedValue(check), limitOf(check), check.source,
   ]);
   const aims = verdict.checks.filter((check) => goals[check.requirement]).map((check) => [check.title, levelOf(goals[check.requirement].value, check), goals[check.requirement].source]);
@@ -119,7 +122,7 @@ export function evidence({ headline, verdict, explanations }, { row = null, isFo
     ...section("Not measured", verdict.not_measured, table(verdict.not_measured.map((one) => [one.what, one.why]))),
   ];
   const meaningOf = (cause) => meaning.get(cause.kind === "site_limit" ? cause.variant : cause.kind);
-  const causes = (isMinor) => verdict.causes.filter((cause) => Boolean(meaningOf(cause)?.is_minor) === isMinor).map((cause) => causeOf(cause, meaningOf(cause), isOutdated(row) || listAcknowledged(row).includes(cause.advice)));
+  const causes = (isMinor) => verdict.causes.filter((cause) => Boolean(meaningOf(cause)?.is_minor) === isMinor).map((cause) => causeOf(cause, meaningOf(cause), isPast(row, cause.advice)));
   const [reported, minor] = [causes(false), causes(true)];
   return [
     ...reported,
@@ -144,11 +147,11 @@ export async function explainVerdict(row, headline, goals) {
   if (!row) return body.replaceChildren(el("p", { class: "todo" }, headline.advice));
   try {
     const found = await getJSON(`/api/exposures/${row.exposure_id}/verdict`);
-    const show = () => body.replaceChildren(...evidence(found, { row, goals }));
-    const retire = () => isOutdated(row) && $(".todo", body) && show();
-    show();
-    document.addEventListener("imageage", retire);
-    dialog.addEventListener("close", () => document.removeEventListener("imageage", retire));
+    const show = (latest) => body.replaceChildren(...evidence(found, { row: latest, goals }));
+    const retire = ({ detail: rows }) => rows.filter((one) => one.exposure_id === row.exposure_id && $(".todo", body)).forEach(show);
+    show({ ...row, current: found.current });
+    document.addEventListener("verdicts", retire);
+    dialog.addEventListener("close", () => document.removeEventListener("verdicts", retire));
   } catch (error) {
     body.replaceChildren(el("p", { class: "error" }, error.message));
   }

@@ -1,7 +1,6 @@
 // The buttons beside a verdict that act on its cause: copy the focus correction or a fault report, exclude faulty amplifiers.
 
 import { change } from "../shared/access.js";
-import { isOutdated, listAcknowledged } from "../shared/advice.js";
 import { below, el, getJSON, setText } from "../shared/dom.js";
 import { errorMessage, find } from "../shared/find.js";
 import { number } from "../shared/format.js";
@@ -63,11 +62,17 @@ export function mountFaultReport(rowOf) {
  */
 function askToExclude(amplifiers, names, row, onDone) {
   const suggestion = `Faulty in exposure ${row.name}`;
-  const reason = el("input", { id: "exclude-reason", maxlength: 500, required: true, value: suggestion });
+  const reason = el("input", {
+    id: "exclude-reason",
+    name: "reason",
+    maxlength: 500,
+    required: true,
+    value: suggestion,
+  });
   const targets = amplifiers.map(({ detector_name: detector, amplifier }) => `${detector}/${amplifier}`);
   askForChange({
     title: `Exclude ${names}?`,
-    note: "The exclusion starts with the next exposure. The Log page lists it, with a link to end it.",
+    note: "The exclusion starts with the next exposure. You can end or undo it on the Control page.",
     fields: [["Reason", reason]],
     actions: [["Exclude", () => change("POST", "/api/exclusions", { targets, reason: reason.value }).then(onDone)]],
   });
@@ -96,9 +101,9 @@ async function dropExcluded(amplifiers) {
 export function makeActions({ components, amplifier_names: names, focus_correction_um: correctionUm }, row) {
   if (row.headline.mark === "in_work") return [];
 
-  const past = listAcknowledged(row);
-  const isAcknowledged = row.headline.actions.some(({ code, text }) => code === "move_hexapod" && past.includes(text));
-  const buttons = correctionUm === null || isAcknowledged || isOutdated(row) ? [] : [makeCopyButton(correctionUm)];
+  const { actions, is_outdated: isOutdated } = row.current;
+  const isDone = isOutdated || actions.some(({ code, state }) => code === "move_hexapod" && state !== "open");
+  const buttons = correctionUm === null || isDone ? [] : [makeCopyButton(correctionUm)];
   const amplifiers = components.filter((component) => component.amplifier);
   if (!amplifiers.length) return buttons;
   const label = amplifiers.length === 1 ? "Exclude this amplifier…" : `Exclude ${amplifiers.length} amplifiers…`;

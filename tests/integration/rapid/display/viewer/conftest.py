@@ -8,15 +8,15 @@ from playwright.sync_api import expect
 
 from rapid.display.settings import DisplaySettings
 from rapid.system.camera import load_and_register_camera
-from tests.integration.rapid.display.stage import Stage, serve_display
-from tests.integration.rapid.display.viewer import simulated_night as sky
-from tests.integration.rapid.display.viewer.helpers import CCD_API_PATH, SITE_SETTINGS
-from tests.integration.rapid.display.viewer.page_reading import (
+from tests.support.display.stage import Stage, serve_display
+from tests.support.valkey import serve_valkey
+from tests.support.viewer import simulated_night as sky
+from tests.support.viewer.helpers import CCD_API_PATH, SITE_SETTINGS
+from tests.support.viewer.page_reading import (
     find_viewer_centre,
     wait_until_drawn,
 )
-from tests.integration.rapid.display.viewer.simulated_night import FIELD, STAR
-from tests.support.valkey import serve_valkey
+from tests.support.viewer.simulated_night import FIELD, STAR
 
 
 @pytest.fixture(scope="package")

@@ -8,14 +8,15 @@ import pytest
 from PIL import Image
 from playwright.sync_api import expect
 
-from tests.integration.rapid.display.viewer import simulated_night as sky
-from tests.integration.rapid.display.viewer.helpers import read_colours
-from tests.integration.rapid.display.viewer.page_reading import (
+from rapid.definitions.exposure.ids import N_SEQ_NUMS
+from tests.support.browser import HeldRequest
+from tests.support.viewer import simulated_night as sky
+from tests.support.viewer.helpers import read_colours
+from tests.support.viewer.page_reading import (
     save_screenshot,
     wait_until_drawn,
 )
-from tests.integration.rapid.display.viewer.simulated_night import BEFORE, FIELD, NO_ANGLE
-from tests.support.browser import HeldRequest
+from tests.support.viewer.simulated_night import BEFORE, FIELD, NO_ANGLE
 
 pytestmark = [pytest.mark.browser, pytest.mark.timeout(900)]
 
@@ -79,7 +80,7 @@ def split_and_read_label(page) -> str:
     """Show the previous exposure beside the picture, and return its label once everything has loaded."""
     page.get_by_role("button", name="split", exact=True).click()
     beside = page.locator("#mosaic .beside")
-    expect(beside).to_have_attribute("aria-label", re.compile(f"{BEFORE}, aligned"))
+    expect(beside).to_have_attribute("aria-label", re.compile(f"{BEFORE % N_SEQ_NUMS:06d}, aligned"))
     wait_until_drawn(page)
     return beside.get_attribute("aria-label")
 
@@ -88,7 +89,9 @@ def test_two_frames_stand_side_by_side_with_the_same_star_in_the_middle(open_vie
     page = open_viewer((510, 514))
     page.get_by_role("button", name="split", exact=True).click()
     beside = page.locator("#mosaic .beside")
-    expect(beside).to_have_attribute("aria-label", re.compile(f"{BEFORE}, aligned on the sky by stars"))
+    expect(beside).to_have_attribute(
+        "aria-label", re.compile(f"{BEFORE % N_SEQ_NUMS:06d}, aligned on the sky by stars")
+    )
     assert 0.9 < correlate_middles(page) < 0.999
     assert "split=1" in page.url
 
@@ -110,7 +113,9 @@ def test_the_viewer_is_busy_until_the_second_frame_can_be_drawn(open_viewer):
     page = open_viewer()
     details = HeldRequest(page, re.compile(f"/api/exposures/{BEFORE}/detectors/94/picture"))
     page.get_by_role("button", name="split", exact=True).click()
-    expect(page.locator("#mosaic .beside")).to_have_attribute("aria-label", re.compile(f"{BEFORE}, aligned"))
+    expect(page.locator("#mosaic .beside")).to_have_attribute(
+        "aria-label", re.compile(f"{BEFORE % N_SEQ_NUMS:06d}, aligned")
+    )
     # Timers fire in order, so the viewer's shorter pause after its last frame ends first.
     page.evaluate("() => new Promise((done) => setTimeout(done, 500))")
     assert page.locator("#mosaic").get_attribute("aria-busy") == "true"
@@ -121,7 +126,7 @@ def test_the_viewer_is_busy_until_the_second_frame_can_be_drawn(open_viewer):
 @pytest.mark.parametrize("choice", ["previous", "template"])
 def test_a_link_opens_two_frames_side_by_side(open_viewer, choice):
     page = open_viewer(more=f"&split=1&blink={choice}")
-    name = BEFORE if choice == "previous" else choice
+    name = f"{BEFORE % N_SEQ_NUMS:06d}" if choice == "previous" else choice
     expect(page.locator("#mosaic .beside")).to_have_attribute("aria-label", re.compile(f"Second image: {name}"))
 
 
@@ -144,7 +149,7 @@ def test_a_frame_whose_north_is_only_assumed_is_aligned_by_its_stars(open_viewer
         page.route(stars, lambda route: route.fulfill(status=503), times=n_failures)
     page.get_by_role("button", name="split", exact=True).click()
     beside = page.locator("#mosaic .beside")
-    expect(beside).to_have_attribute("aria-label", re.compile(f"{NO_ANGLE}, aligned by stars"))
+    expect(beside).to_have_attribute("aria-label", re.compile(f"{NO_ANGLE % N_SEQ_NUMS:06d}, aligned by stars"))
     assert correlate_middles(page) > 0.9
 
 
@@ -164,4 +169,6 @@ def test_the_last_good_exposure_of_the_target_can_be_compared(address, open_page
     page = wait_until_drawn(open_page(f"{address}/exposure/{FIELD}#blink=good"))
     page.route(re.compile(r"/api/nights/\d+$"), grade_as_good)
     page.get_by_role("button", name="split", exact=True).click()
-    expect(page.locator("#mosaic .beside")).to_have_attribute("aria-label", re.compile(f"{BEFORE}, aligned"))
+    expect(page.locator("#mosaic .beside")).to_have_attribute(
+        "aria-label", re.compile(f"{BEFORE % N_SEQ_NUMS:06d}, aligned")
+    )

@@ -15,15 +15,15 @@ from playwright.sync_api import expect
 
 from rapid.client import RapidClient
 from rapid.display.settings import DisplayOptions
-from tests.integration.rapid.display.viewer import simulated_night as sky
-from tests.integration.rapid.display.viewer.helpers import CCD_API_PATH, TOKEN, read_colours, true_offset
-from tests.integration.rapid.display.viewer.page_reading import (
+from tests.support.viewer import simulated_night as sky
+from tests.support.viewer.helpers import CCD_API_PATH, TOKEN, read_colours, true_offset
+from tests.support.viewer.page_reading import (
     find_viewer_centre,
     read_card,
     save_screenshot,
     wait_until_drawn,
 )
-from tests.integration.rapid.display.viewer.simulated_night import FIELD, STAR
+from tests.support.viewer.simulated_night import FIELD, STAR
 from tests.support.waiting import TIMEOUT_S
 
 pytestmark = [pytest.mark.browser, pytest.mark.timeout(900)]

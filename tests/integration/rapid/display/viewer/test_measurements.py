@@ -11,9 +11,9 @@ from photutils.aperture import CircularAperture
 from photutils.psf import fit_fwhm
 from playwright.sync_api import expect
 
-from tests.integration.rapid.display.viewer import simulated_night as sky
-from tests.integration.rapid.display.viewer.helpers import drag, true_offset
-from tests.integration.rapid.display.viewer.page_reading import (
+from tests.support.viewer import simulated_night as sky
+from tests.support.viewer.helpers import drag, true_offset
+from tests.support.viewer.page_reading import (
     find_viewer_centre,
     read_card,
     read_pixel_value,
@@ -21,7 +21,7 @@ from tests.integration.rapid.display.viewer.page_reading import (
     save_screenshot,
     wait_until_drawn,
 )
-from tests.integration.rapid.display.viewer.simulated_night import FIELD, STAR
+from tests.support.viewer.simulated_night import FIELD, STAR
 
 pytestmark = [pytest.mark.browser, pytest.mark.timeout(900)]
 

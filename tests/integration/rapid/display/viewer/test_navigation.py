@@ -5,15 +5,15 @@ import re
 import pytest
 from playwright.sync_api import expect
 
-from tests.integration.rapid.display.test_accessibility import axe_source, violations
-from tests.integration.rapid.display.viewer import simulated_night as sky
-from tests.integration.rapid.display.viewer.page_reading import (
+from tests.support.display.accessibility import axe_source, violations
+from tests.support.viewer import simulated_night as sky
+from tests.support.viewer.page_reading import (
     find_viewer_centre,
     read_card,
     save_screenshot,
     wait_until_drawn,
 )
-from tests.integration.rapid.display.viewer.simulated_night import FIELD, STAR
+from tests.support.viewer.simulated_night import FIELD, STAR
 
 pytestmark = [pytest.mark.browser, pytest.mark.timeout(900)]
 

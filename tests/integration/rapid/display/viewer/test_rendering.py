@@ -9,16 +9,16 @@ from PIL import Image
 from playwright.sync_api import expect
 from scipy.ndimage import gaussian_filter
 
-from tests.integration.rapid.display.viewer import simulated_night as sky
-from tests.integration.rapid.display.viewer.helpers import drag, read_colours
-from tests.integration.rapid.display.viewer.page_reading import (
+from tests.support.viewer import simulated_night as sky
+from tests.support.viewer.helpers import drag, read_colours
+from tests.support.viewer.page_reading import (
     find_viewer_centre,
     read_card,
     read_sky_position,
     save_screenshot,
     wait_until_drawn,
 )
-from tests.integration.rapid.display.viewer.simulated_night import BEFORE, BIAS, FIELD, FLAT
+from tests.support.viewer.simulated_night import BEFORE, BIAS, FIELD, FLAT
 
 pytestmark = [pytest.mark.browser, pytest.mark.timeout(900)]
 

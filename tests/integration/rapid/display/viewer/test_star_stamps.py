@@ -7,11 +7,11 @@ import numpy as np
 import pytest
 from playwright.sync_api import expect
 
-from tests.integration.rapid.display.viewer import simulated_night as sky
-from tests.integration.rapid.display.viewer.page_reading import (
+from tests.support.viewer import simulated_night as sky
+from tests.support.viewer.page_reading import (
     read_card,
 )
-from tests.integration.rapid.display.viewer.simulated_night import FIELD
+from tests.support.viewer.simulated_night import FIELD
 
 pytestmark = [pytest.mark.browser, pytest.mark.timeout(900)]
 

@@ -5,8 +5,8 @@ from pathlib import Path
 
 import pytest
 
-from tests.integration.rapid.head.calibs.lab import Lab, make_lab
-from tests.integration.rapid.head.calibs.small_night import SmallNight
+from tests.support.head.lab import Lab, make_lab
+from tests.support.head.small_night import SmallNight
 from tests.support.judged_folder import JudgedFolder, judge_folder
 
 

@@ -3,10 +3,10 @@
 import numpy as np
 import pytest
 
-from rapid.board.requests.calibs import certify_calibs, reject_calibs
-from rapid.board.requests.verify import make_calib_answer
-from tests.integration.rapid.head.calibs.lab import DETECTOR
-from tests.integration.rapid.head.calibs.weeks import (
+from rapid.coordination.requests.calibs import certify_calibs, reject_calibs
+from rapid.coordination.requests.verify import make_calib_answer
+from tests.support.head.lab import DETECTOR
+from tests.support.head.weeks import (
     CAMERAS,
     KINDS,
     TIME_S,

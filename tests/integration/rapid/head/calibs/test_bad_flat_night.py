@@ -24,11 +24,11 @@ from rapid.job_queue.models import Event, EventKind
 from rapid.stores.results import schema
 from rapid.stores.results.models import DetectorResult
 from replay.simulated.night import NightSimulator, directory_sink
-from tests.integration.rapid.publish.metric_stores.conftest import Call, Recorder, recorder
 from tests.support.fork_server import run_rapid
 from tests.support.night import THREE_DETECTORS, make_plan
+from tests.support.publish.metric_stores import Call, Recorder, recorder
+from tests.support.system.roles import Roles, roles
 from tests.support.waiting import TIMEOUT_S
-from tests.system.rapid.conftest import Roles, roles
 
 __all__ = ["recorder", "roles"]
 
@@ -230,7 +230,7 @@ def test_a_bad_flat_is_withdrawn_and_only_its_results_are_reprocessed(night: Nig
     night.take(BEFORE)
     night.take(BAD_FLATS, is_bad=True)
     night.wait_until("12 build_flat")
-    (unconfirmed,) = json.loads(night.rapid("calib", "list", "--state", "rejected", "--json"))
+    (unconfirmed,) = json.loads(night.rapid("calib", "list", "--state", "unconfirmed", "--json"))
     shown = night.rapid("calib", "show", unconfirmed["calib_id"])
     assert re.search(r": unconfirmed\n.* leaves an error of .* against .* without a flat", shown), shown
     night.rapid("calib", "certify", unconfirmed["calib_id"])

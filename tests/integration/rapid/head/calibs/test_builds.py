@@ -8,7 +8,7 @@ from payloads.verification.models import Verification
 from rapid.errors import PayloadError
 from rapid.stores.results.models import CalibState
 from rapid.worker.raw_errors import RawGoneError, RawRemovedError
-from tests.integration.rapid.head.calibs.lab import A00, Lab
+from tests.support.head.lab import A00, Lab
 
 LEVELS = (500, 1500, 4000, 8000, 15_000, 25_000, 40_000, 55_000, 70_000, 90_000, 105_000)
 NONLINEARITY = 1e-7

@@ -8,7 +8,7 @@ from typer.testing import CliRunner
 
 from rapid.cli import app
 from rapid.errors import RapidError
-from tests.integration.rapid.head.calibs.lab import Lab
+from tests.support.head.lab import Lab
 
 UNREACHABLE_REDIS_URL = "redis://127.0.0.1:1/0"
 """An address without a Redis server, which these commands do not need."""

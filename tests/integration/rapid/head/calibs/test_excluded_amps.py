@@ -11,7 +11,7 @@ from rapid.errors import PayloadError
 from rapid.stores.exclusions.models import ExclusionTarget
 from rapid.stores.exclusions.store import ExclusionStore
 from rapid.stores.results.models import CalibState, DetectorResult, DetectorState, DetectorStatus
-from tests.integration.rapid.head.calibs.lab import DETECTOR, Lab
+from tests.support.head.lab import DETECTOR, Lab
 
 BEGIN = datetime(2026, 11, 20, 20, tzinfo=UTC)
 AMP = "C10"

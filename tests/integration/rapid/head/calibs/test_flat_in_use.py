@@ -6,8 +6,8 @@ from datetime import UTC, datetime, timedelta
 import pytest
 from typer.testing import CliRunner
 
-from rapid.board.requests.selection import AffectedExposures
 from rapid.cli import app
+from rapid.coordination.requests.selection import AffectedExposures
 from rapid.display.api.calibrations.verification_views import make_master_views
 from rapid.head.requests.redo_plan import NotBadError, find_replacement_calibs, prepare_redo
 from rapid.reports.report import night_report
@@ -16,8 +16,8 @@ from rapid.stores.exclusions.bad_exposures import BadExposureStore
 from rapid.stores.retention.calibs import CalibUsage
 from rapid.worker.messages import Preload
 from rapid.worker.preloads import PreloadedVisits
-from tests.integration.rapid.head.calibs.lab import DETECTOR
-from tests.integration.rapid.head.calibs.weeks import CAMERAS, ChangingCamera
+from tests.support.head.lab import DETECTOR
+from tests.support.head.weeks import CAMERAS, ChangingCamera
 
 MIDNIGHT = datetime.fromisoformat("2026-11-22T03:00:00")
 

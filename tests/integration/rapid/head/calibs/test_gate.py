@@ -6,11 +6,11 @@ import numpy as np
 import pytest
 
 from payloads.verification.models import Outcome, Subject, Verification
-from rapid.board.requests.calibs import CalibRefusedError, certify_calibs, reject_calibs, verify_calibs
+from rapid.coordination.requests.calibs import CalibRefusedError, certify_calibs, reject_calibs, verify_calibs
 from rapid.stores.exclusions.models import ExclusionTarget
 from rapid.stores.exclusions.store import ExclusionStore
 from rapid.stores.results.models import CalibState
-from tests.integration.rapid.head.calibs.lab import DETECTOR, Lab
+from tests.support.head.lab import DETECTOR, Lab
 
 
 def verdict(result) -> Verification:

@@ -11,8 +11,8 @@ import pytest
 from astropy import units
 from astropy.io import fits
 
-from tests.integration.rapid.head.calibs.small_night import SHAPE, SmallNight, assert_calibrated
-from tests.unit.rapid.definitions.exposure.test_xisf_files import make_keyword, make_xisf
+from tests.support.definitions.xisf_files import make_keyword, make_xisf
+from tests.support.head.small_night import SHAPE, SmallNight, assert_calibrated
 
 SIRIL_SCRIPT = """requires 1.0.0
 cd BIAS

@@ -7,8 +7,8 @@ import pytest
 
 from rapid.alerts.past import try_rules
 from rapid.alerts.site_file import load_alerts
-from rapid.board.requests.calibs import verify_calibs
-from rapid.board.requests.verify import make_calib_answer
+from rapid.coordination.requests.calibs import verify_calibs
+from rapid.coordination.requests.verify import make_calib_answer
 from rapid.display.api.calibrations.readiness import describe_readiness
 from rapid.head.requests.build_calib import list_missing_detectors
 from rapid.stores.results.store import open_results
@@ -95,4 +95,6 @@ def test_a_surprising_series_gives_one_alert(days, day_obs, severity, words, rea
     (alert,) = list_alerts(days, day_obs)
     assert (alert[0], words in alert[1]) == (severity, True), alert
     summaries = days[1].summaries("LSSTCam", day_obs=day_obs)
-    assert readiness in describe_readiness(summaries, unconfirmed_kinds=["flat"])
+    assert readiness in describe_readiness(
+        summaries, days[0], masters=days[1].list_calib_keys("LSSTCam"), unconfirmed_kinds=["flat"]
+    )

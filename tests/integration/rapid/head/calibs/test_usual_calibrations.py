@@ -4,7 +4,7 @@ import numpy as np
 import pytest
 from astropy.io import fits
 
-from tests.integration.rapid.head.calibs.small_night import (
+from tests.support.head.small_night import (
     BIAS,
     DARK_RATE,
     DAY,

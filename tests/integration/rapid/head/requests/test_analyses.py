@@ -9,8 +9,8 @@ import psutil
 import pytest
 
 from rapid.base.runtime.plugins import list_entry_points
-from rapid.board.requests.archive import RequestArchive
 from rapid.client import RequestNotDoneError, make_spec
+from rapid.coordination.requests.archive import RequestArchive
 from rapid.errors import BadRequestError
 from rapid.head.requests.analysis_messages import AnalysisSettings
 from rapid.outside.telemetry import influx as reading
@@ -60,7 +60,7 @@ def lead(stage, tmp_path, monkeypatch):
 
     async def replace_head(limit_s: float = TIMEOUT_S, **telemetry) -> None:
         await stage.kill()
-        await stage.board.resign("head-a", stage.token)
+        await stage.job_queue.resign("head-a", stage.token)
         stores = {"results": str(tmp_path / "results.sqlite"), "products": str(tmp_path)}
         await stage.become_leader(analyses=AnalysisSettings(**stores, telemetry=telemetry, limit_s=limit_s))
 

@@ -4,14 +4,14 @@ from types import SimpleNamespace
 
 import pytest
 
-from rapid.board.requests.pushed import read_pushed
+from rapid.coordination.requests.pushed import read_pushed
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.pipeline.store import load_pipeline
 from rapid.head.requests.known_exposures import LocatedExposure
 from rapid.head.requests.process_exposures import ExposureProcessor
 from rapid.job_queue.client import AsyncJobQueue
 from rapid.job_queue.models import BatchKey, BatchSpec
-from tests.integration.rapid.head.requests.conftest import exposure
+from tests.support.head.request_world import exposure
 
 CAMERA, VISIT = load_camera("LSSTCam"), exposure(7)
 HALVES = (191, 192, 195, 196, 199, 200, 203, 204)
@@ -36,7 +36,7 @@ async def test_a_request_waits_for_the_regular_batch_only_while_that_can_grow_to
     raws = {detector: f"/raws/{detector}.fits" for detector in arrived}
     job_queue = AsyncJobQueue(stage.url, CAMERA.name)
     try:
-        await job_queue.load()
+        await job_queue.load_lua_functions()
         token, _ = await job_queue.acquire_leadership("head", ttl_ms=600_000)
         if batch is not None:
             key = BatchKey(exposure_id=VISIT, pipeline="wavefront")

@@ -1,24 +1,14 @@
 """Requests about existing calibs are certified with an override or refused without one, and record their author."""
 
-from datetime import UTC, datetime
-
 import pytest
 
 from rapid.client import RequestNotDoneError
 from rapid.head.calibs.builds import CalibBuilder
-from rapid.stores.results.models import CalibRecord, CalibState
-from tests.integration.rapid.head.requests.conftest import DAY_OBS, exposure
+from rapid.stores.results.models import CalibState
+from tests.support.coordination.verify import make_build_result
+from tests.support.head.calib_requests import add
+from tests.support.head.request_world import DAY_OBS, exposure
 from tests.support.waiting import TIMEOUT_S
-from tests.unit.rapid.board.requests.test_verify import make_build_result
-
-
-def add(stage, calib_id: str, **changes) -> CalibRecord:
-    record = CalibRecord(
-        calib_id=calib_id, camera=stage.camera.name, detector=stage.camera.detectors[0].id, kind="bias",
-        valid_from=datetime(2026, 11, 20, 20), version=1, path=f"{calib_id}.fits", sha256=calib_id,  # noqa: DTZ001 - TAI
-        created_at=datetime.now(UTC), **changes,
-    )  # fmt: skip
-    return stage.results.add_calib(lambda version: record.model_copy(update={"version": version}))
 
 
 async def ask(stage, *ids: str, action: str, **more):
@@ -112,13 +102,13 @@ async def test_a_dark_waits_for_biases_of_which_there_are_only_partial_summaries
 
     async def built() -> set[str]:
         await builder._enqueue_due_builds(DAY_OBS)
-        return {key.pipeline for key in await stage.board.recent() if key.pipeline.startswith("build_")}
+        return {key.pipeline for key in await stage.job_queue.recent() if key.pipeline.startswith("build_")}
 
     for seq_num in (1, 2, 3, 4):
         kind = "bias" if seq_num < 3 else "dark"
         await stage.take(seq_num, kind, group_id=kind, group_size=2)
     await stage.work(2 * 9 + 1)  # newest first: the darks, and one detector of a bias
-    await stage.board.advance_clock(900_000)
+    await stage.job_queue.advance_clock(900_000)
     await stage.gather()
     assert len(stage.results.summaries(stage.camera.name)) == 4
     assert await built() == set()
@@ -137,4 +127,4 @@ async def test_a_series_whose_master_was_requested_is_not_built_again(stage):
         record = first.model_copy(update={"calib_id": detector.name, "detector": detector.id})
         stage.results.add_calib(lambda _, record=record: record)
     await CalibBuilder(stage.context)._enqueue_due_builds(DAY_OBS)
-    assert {key.pipeline for key in await stage.board.recent()} == {"bias"}
+    assert {key.pipeline for key in await stage.job_queue.recent()} == {"bias"}

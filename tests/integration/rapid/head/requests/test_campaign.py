@@ -7,16 +7,16 @@ from pathlib import Path
 import pytest
 from typer.testing import CliRunner
 
-from rapid.board.campaign.missing_results import find_missing_results
-from rapid.board.requests.errors import BadRequestError
-from rapid.board.requests.models import RequestState
 from rapid.cli import app
 from rapid.client import RequestNotDoneError
+from rapid.coordination.campaign.missing_results import find_missing_results
+from rapid.coordination.requests.errors import BadRequestError
+from rapid.coordination.requests.models import RequestState
 from rapid.definitions.exposure.naming import raw_key
 from rapid.head.batch_tracker import BatchTracker
 from rapid.job_queue.redo import RedoSkipped
 from rapid.outside.arrival.listing import RawListing
-from tests.integration.rapid.head.requests.conftest import DAY_OBS, exposure
+from tests.support.head.request_world import DAY_OBS, exposure
 from tests.support.night import make_plan, take_all
 from tests.support.waiting import TIMEOUT_S, async_wait_until
 
@@ -404,20 +404,20 @@ async def test_the_commands_start_follow_and_resume(stage, raws, tmp_path):
     await night(stage, raws)
     left_out = tmp_path / "bad.txt"
     left_out.write_text(f"{exposure(1)}  # clouds\n")
-    board = ("--redis", stage.url)
+    job_queue = ("--redis", stage.url)
     begun = await asyncio.to_thread(
-        run_cli, stage, "start", "v2", "-n", str(DAY_OBS), "--exclude-file", str(left_out), *board
+        run_cli, stage, "start", "v2", "-n", str(DAY_OBS), "--exclude-file", str(left_out), *job_queue
     )
     assert begun.exit_code == 0, begun.output
     await stage.wait_for_state(stage.client.find(begun.output.strip()), "running")
-    shown = await asyncio.to_thread(run_cli, stage, "status", "v2", "--json", *board)
+    shown = await asyncio.to_thread(run_cli, stage, "status", "v2", "--json", *job_queue)
     assert json.loads(shown.stdout)["progress"]["exposures_of"] == 2
-    gone = await asyncio.to_thread(run_cli, stage, "cancel", "v2", *board)
+    gone = await asyncio.to_thread(run_cli, stage, "cancel", "v2", *job_queue)
     assert "cancelled" in gone.output
-    again = await asyncio.to_thread(run_cli, stage, "resume", "v2", *board)
+    again = await asyncio.to_thread(run_cli, stage, "resume", "v2", *job_queue)
     await stage.wait_for_state(stage.client.find(again.output.strip()), "running")
     await work_until_done(stage, stage.client.find(again.output.strip()))
-    missing = await asyncio.to_thread(run_cli, stage, "holes", str(DAY_OBS), "--run", "v2", "--raws", str(raws))
+    missing = await asyncio.to_thread(run_cli, stage, "missing", str(DAY_OBS), "--run", "v2", "--raws", str(raws))
     assert missing.exit_code == 0, missing.output
     assert "2 exposures, 18 raws, 18 results, 0 missing" in missing.output
 
@@ -427,7 +427,7 @@ async def test_the_commands_start_follow_and_resume(stage, raws, tmp_path):
     [
         (("resume", "v9"), "no campaign named v9"),
         (("status", "v9"), "no campaign named v9"),
-        (("holes", "20261341"), "20261341 is not an observing day"),
+        (("missing", "20261341"), "20261341 is not an observing day"),
         (("start", "prompt", "-n", "20261120"), "prompt"),
         (("start", "v2", "-n", "tonight"), "nights"),
     ],

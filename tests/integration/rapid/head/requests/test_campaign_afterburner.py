@@ -15,7 +15,7 @@ from rapid.gather.role import make_event_data
 from rapid.head.services.afterburners import AfterburnerScheduler
 from rapid.job_queue.models import BatchKey, EventKind, WorkerSpec
 from rapid.stores.products.directory import DirectoryStore
-from tests.integration.rapid.head.requests.conftest import DAY_OBS, exposure
+from tests.support.head.request_world import DAY_OBS, exposure
 from tests.support.waiting import TIMEOUT_S
 
 SITE = """
@@ -47,7 +47,7 @@ class AfterburnerHarness:
         self._task: asyncio.Task | None = None
 
     async def start(self, **settings) -> None:
-        last = await self.stage.board.last_event_id()
+        last = await self.stage.job_queue.last_event_id()
         posts = AfterburnerScheduler(self.stage.context, **settings)
         self._task = asyncio.create_task(posts.run())
         self._last = last
@@ -59,10 +59,10 @@ class AfterburnerHarness:
 
     async def work(self, n_jobs: int | None = None) -> list[str]:
         """Run what waits; gather what is due. Return the jobs' ids."""
-        board, results = self.stage.board, self.stage.results
+        job_queue, results = self.stage.job_queue, self.stage.results
         done: list[str] = []
         while n_jobs is None or len(done) < n_jobs:
-            job = await board.claim(WorkerSpec(worker_id="w1", pools=("science",)), timeout_s=0.05)
+            job = await job_queue.claim(WorkerSpec(worker_id="w1", pools=("science",)), timeout_s=0.05)
             if job is None:
                 break
             done.append(job.job_id)
@@ -73,13 +73,13 @@ class AfterburnerHarness:
                 results.join_result(result, pipeline=base)
             else:
                 results.put_result(result)
-            await board.complete(job, dict(result.metrics))
+            await job_queue.complete(job, dict(result.metrics))
         await self.gather()
         return done
 
     async def gather(self) -> None:
-        board, results = self.stage.board, self.stage.results
-        while (gather := await board.next_gather("g1", timeout_s=0.05)) is not None:
+        job_queue, results = self.stage.job_queue, self.stage.results
+        while (gather := await job_queue.next_gather("g1", timeout_s=0.05)) is not None:
             base = base_pipeline_name(gather.batch.pipeline)
             summary = summarise(gather, run=gather.batch.run)
             if base is None:
@@ -90,7 +90,7 @@ class AfterburnerHarness:
                     gather.camera, gather.batch.exposure_id, pipeline=base, run=gather.batch.run
                 )
                 add_afterburner(stored, results, self.products)
-            await board.complete_gather(gather, make_event_data(summary))
+            await job_queue.complete_gather(gather, make_event_data(summary))
 
     async def until_posted(self, n: int, *, pipeline: str = "quicklook_after") -> list[str]:
         """Wait until a number of afterburner batches were posted since the start, and return their ids."""
@@ -98,7 +98,7 @@ class AfterburnerHarness:
         last = self._last
         async with asyncio.timeout(TIMEOUT_S):
             while len(batch_ids) < n:
-                for event in await self.stage.board.events(last, timeout_s=5.0):
+                for event in await self.stage.job_queue.events(last, timeout_s=5.0):
                     last = event.event_id
                     if event.kind is EventKind.EXPOSURE_POSTED and BatchKey.parse(event.batch_id).pipeline == pipeline:
                         batch_ids.append(event.batch_id)
@@ -223,11 +223,11 @@ async def test_cancelling_a_campaign_cancels_its_afterburners_and_resuming_resto
     await head.start(max_in_flight=5)
     assert f"v3.{exposure(2)}.quicklook_after" in await head.until_posted(4)
     key = BatchKey.parse(f"v3.{exposure(2)}.quicklook_after")
-    last = await stage.board.last_event_id()
+    last = await stage.job_queue.last_event_id()
     await other.cancel()
     async with asyncio.timeout(TIMEOUT_S):
-        while not all("called off" in (s.reason or "") for s in (await stage.board.state(key)).detectors.values()):
-            for event in await stage.board.events(last, timeout_s=0.2):
+        while not all("called off" in (s.reason or "") for s in (await stage.job_queue.state(key)).detectors.values()):
+            for event in await stage.job_queue.events(last, timeout_s=0.2):
                 last = event.event_id
     done = await head.work()
     assert not [job for job in done if job.startswith("v3.")]
@@ -261,7 +261,7 @@ async def test_a_recomputed_result_of_a_campaign_gets_its_afterburner_again(stag
     stage.results.put_result(bare)
     key = BatchKey.parse(f"v2.{exposure(1)}.quicklook")
     stage.results.put_summary(summary.model_copy(update={"version": 2, "n_afterburned": 8}))
-    await stage.board.publish(EventKind.SUMMARY_READY, batch=key, data={"version": 2})
+    await stage.job_queue.publish(EventKind.SUMMARY_READY, batch=key, data={"version": 2})
     async with asyncio.timeout(TIMEOUT_S):
         while not (done := await head.work()):
             pass

@@ -4,15 +4,15 @@ from pathlib import Path
 
 import pytest
 
-from rapid.board.campaign.listings import ButlerListing, open_listing
-from rapid.board.campaign.missing_results import find_missing_results
-from rapid.board.campaign.plan import choose_exposures
-from rapid.board.requests.campaigns import CampaignSelection
+from rapid.coordination.campaign.listings import ButlerListing, open_listing
+from rapid.coordination.campaign.missing_results import find_missing_results
+from rapid.coordination.campaign.plan import choose_exposures
+from rapid.coordination.requests.campaigns import CampaignSelection
 from rapid.definitions.camera.store import load_camera
 from rapid.errors import ConfigurationError
 from rapid.outside.arrival.listing import RawListing
 from rapid.outside.arrival.source import open_source
-from rapid.outside.butler.raws import RawDatasets, RawFile
+from rapid.outside.butler.raws import RawDatasets, RawToIngest
 from rapid.outside.butler.repository import RepositorySettings, open_repository
 from rapid.stores.results.store import ResultsStore, open_results
 from tests.support.guider import GUIDER_NAME, make_guider_raw, make_stamps
@@ -40,7 +40,7 @@ def repo(tmp_path: Path) -> Path:
         path = raws / (f"file{number}.fits" if number < 4 else GUIDER_NAME)
         path.write_bytes(data)
         info = open_source(str(raws), camera=CAMERA).read_header(str(path)).info
-        datasets.append(RawFile(str(path), info, len(data)))
+        datasets.append(RawToIngest(str(path), info, len(data)))
     repository = open_repository(RepositorySettings(str(tmp_path / "repo")), CAMERA)
     RawDatasets(repository, run="LSSTCam/raw/all").ingest(datasets)
     repository.close()

@@ -7,7 +7,7 @@ import pytest
 from rapid.client import RequestNotDoneError
 from rapid.stores.exclusions.decide import parse_targets
 from rapid.stores.exclusions.store import ExclusionStore
-from tests.integration.rapid.head.requests.conftest import exposure
+from tests.support.head.request_world import exposure
 from tests.support.waiting import TIMEOUT_S
 
 LONG_AGO = datetime(2026, 1, 1, tzinfo=UTC)

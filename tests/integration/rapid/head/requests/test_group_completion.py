@@ -4,13 +4,13 @@ import json
 
 import pytest
 
-from rapid.board.requests.errors import BadRequestError
-from rapid.board.requests.models import RequestState
 from rapid.client import RequestNotDoneError
+from rapid.coordination.requests.errors import BadRequestError
+from rapid.coordination.requests.models import RequestState
 from rapid.job_queue.models import BatchKey, BatchSpec
 from rapid.outside.arrival.models import RawHeader
-from tests.integration.rapid.head.requests.conftest import exposure
-from tests.integration.rapid.head.requests.test_pushed import next_record, push_as_the_ocs_does
+from tests.support.head.pushed import next_record, push_as_the_ocs_does
+from tests.support.head.request_world import exposure
 from tests.support.waiting import TIMEOUT_S
 
 GROUP = {"group_id": "pair-1", "group_size": 3}
@@ -29,7 +29,7 @@ async def take_some(stage, seq_num: int, names: list[str], *, is_announced: bool
 
 
 async def pass_time(stage, seconds: float) -> None:
-    await stage.board.advance_clock(round(seconds * 1000))
+    await stage.job_queue.advance_clock(round(seconds * 1000))
     stage.server.open_requests.wake.set()
 
 
@@ -150,7 +150,7 @@ async def test_unannounced_missing_raws_do_not_keep_a_request_from_ending(stage)
     await stage.skip_grace_period()
     detectors = [detector.id for detector in stage.camera.detectors][:5]
     await take_some(stage, 1, [stage.camera.by_id[number].name for number in detectors], is_announced=False)
-    await stage.board.post(
+    await stage.job_queue.post(
         BatchSpec(
             key=BatchKey(exposure_id=exposure(1), pipeline="quicklook"),
             camera=stage.camera.name,

@@ -9,7 +9,7 @@ from pydantic import SecretStr
 
 from rapid.display.app import create_app
 from rapid.display.settings import DisplaySettings
-from tests.integration.rapid.head.requests.conftest import exposure
+from tests.support.head.request_world import exposure
 from tests.support.waiting import BEYOND_TIMEOUT_S, TIMEOUT_S, async_wait_until
 
 TOKEN = "correct-horse-battery"
@@ -162,9 +162,9 @@ async def test_a_request_that_the_route_refuses_is_counted_and_listed(stage, web
         assert (await web.post("/api/requests", content=body, headers=AUTH)).status_code in {400, 422}
     async with asyncio.timeout(TIMEOUT_S):
         while len(refused := (await web.get("/api/requests", params={"state": "refused"})).json()["requests"]) < 3:
-            await stage.board.now_ms()
+            await stage.job_queue.now_ms()
     assert {item["request"]["source"] for item in refused} == {"http"}
-    assert (await stage.board.status()).counters["requests_refused"] == 3
+    assert (await stage.job_queue.status()).counters["requests_refused"] == 3
 
 
 async def test_an_unknown_exposure_is_refused_by_the_head_with_the_field(stage, web):
@@ -348,7 +348,7 @@ async def test_a_refused_job_gives_its_reason_without_a_head_and_with_a_full_inb
     ocps = OcpsClient(web)
     job = await ocps.execute("r3", PIPELINE_URL="quicklook")
     assert (await ocps.get(job["jobId"]))["errorSummary"]["message"].endswith("environment.DATA_QUERY: is missing")
-    monkeypatch.setattr("rapid.board.requests.commands.MAX_INBOX", 1)
+    monkeypatch.setattr("rapid.coordination.requests.commands.MAX_INBOX", 1)
     job = await ocps.execute("r4", PIPELINE_URL="quicklook", DATA_QUERY=f"exposure={exposure(1)}")
     for reply in (job, await ocps.get(job["jobId"])):
         assert reply["phase"] == "error"

@@ -7,8 +7,8 @@ import pytest
 from rapid.definitions.pipeline.store import default_pipeline_registry
 from rapid.head.calibs.late_calibs import LateCalibReprocessor
 from rapid.stores.results.models import POLICY, CalibState
-from tests.integration.rapid.head.requests.conftest import DAY_OBS, exposure
-from tests.integration.rapid.head.requests.test_calib_requests import add
+from tests.support.head.calib_requests import add
+from tests.support.head.request_world import DAY_OBS, exposure
 
 BEGIN = datetime.fromisoformat("2026-11-21T03:00:00")
 
@@ -26,7 +26,7 @@ async def process(stage, seq_num: int, image_type: str = "science", *, calibs=No
         stage.results.put_result(result.model_copy(update={"begin": BEGIN, "provenance": provenance, **changes}))
 
 
-@pytest.mark.parametrize("is_forgotten", [False, True], ids=["on the board", "forgotten by the board"])
+@pytest.mark.parametrize("is_forgotten", [False, True], ids=["in the job queue", "forgotten by the job queue"])
 async def test_only_what_lacks_a_calib_is_processed_again(stage, late, client, is_forgotten):
     await process(stage, 1)
     await process(stage, 2, calibs={"bias": "new"})
@@ -48,7 +48,7 @@ async def test_a_pipeline_that_does_not_apply_the_calib_is_repeated_only_once(st
     add(stage, "new")
     late.check_from(DAY_OBS)
     await late.advance()
-    assert [queue.current for queue in (await stage.board.status()).queues if queue.current] == []
+    assert [queue.current for queue in (await stage.job_queue.status()).queues if queue.current] == []
     assert len(await stage.work()) == 1
     for result in stage.results.results(exposure(1)):
         stage.results.put_result(result.model_copy(update={"begin": BEGIN}))

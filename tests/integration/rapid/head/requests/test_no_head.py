@@ -5,10 +5,10 @@ import threading
 import pytest
 import redis
 
-from rapid.board.requests.store import RequestQueue
 from rapid.client import NoAnswerError, RapidClient
+from rapid.coordination.requests.store import RequestQueue
 from rapid.definitions.camera.names import canonical_name
-from tests.integration.rapid.head.requests.conftest import exposure
+from tests.support.head.request_world import exposure
 from tests.support.valkey import serve_valkey
 
 

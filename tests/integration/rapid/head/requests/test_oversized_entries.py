@@ -7,12 +7,12 @@ from collections.abc import Iterator
 
 import pytest
 
-from rapid.board.next_visit.store import follow, get_announced
-from rapid.board.requests.store import RequestQueue
+from rapid.coordination.next_visit.store import follow, get_announced
+from rapid.coordination.requests.store import RequestQueue
 from rapid.errors import StoreError
 from rapid.job_queue.client import JobQueue
 from rapid.job_queue.redis_operation import Command
-from tests.integration.rapid.head.requests.test_pushed import next_record
+from tests.support.head.pushed import next_record
 from tests.support.waiting import TIMEOUT_S
 
 PREFIX = "rapid:{SmallCam9}:"
@@ -72,8 +72,8 @@ async def test_a_script_reads_an_oversized_entry_that_no_head_has_taken(stage, c
     ticket = client.eval(
         f"return redis.call('XADD', KEYS[1], '*', 'by', 'ann', 'request', {OVERSIZED_LUA_STRING})", 1, INBOX
     )
-    with JobQueue(stage.url, "SmallCam9") as board, in_little_memory():
-        record = RequestQueue(board.connection, "SmallCam9").read(ticket)
+    with JobQueue(stage.url, "SmallCam9") as job_queue, in_little_memory():
+        record = RequestQueue(job_queue.connection, "SmallCam9").read(ticket)
     assert (record.state.value, record.asked_by) == ("posted", "ann")
 
 
@@ -84,8 +84,8 @@ async def test_an_oversized_announcement_counts_as_none(stage, client):
     client.eval(f"redis.call('SET', KEYS[1], {OVERSIZED_LUA_STRING})", 1, f"{PREFIX}visit:g")
     client.zadd(f"{PREFIX}visits_recent", {"g": 1})
     with in_little_memory():
-        (news,) = await stage.board.connection.run(follow(PREFIX, "0", timeout_s=TIMEOUT_S))
-        assert await stage.board.connection.run(get_announced(PREFIX)) == []
+        (news,) = await stage.job_queue.connection.run(follow(PREFIX, "0", timeout_s=TIMEOUT_S))
+        assert await stage.job_queue.connection.run(get_announced(PREFIX)) == []
     assert (news.group_id, news.visit) == ("g", None)
 
 
@@ -95,19 +95,19 @@ async def test_replies_within_the_limit_are_those_of_redis_py(stage, client, mon
     client.xadd("stream", {"a": "", "line\r\nbreak": b"\xff\r"})
     client.xadd("stream", {"b": "$-1\r\n"})
     calls = [("XREAD", "STREAMS", "stream", 0), ("XREAD", "STREAMS", "none", 0), ("GET", "none"), ("XLEN", "stream")]
-    with JobQueue(stage.url, "SmallCam9") as board:
+    with JobQueue(stage.url, "SmallCam9") as job_queue:
         for words in [*calls, ("PING",), ("XRANGE", "none", "-", "+")]:
-            whole = board.connection.run(say(*words))
-            assert board.connection.run(say(*words, max_bytes=99)) == whole
-            assert await stage.board.connection.run(say(*words, max_bytes=99)) == whole
+            whole = job_queue.connection.run(say(*words))
+            assert job_queue.connection.run(say(*words, max_bytes=99)) == whole
+            assert await stage.job_queue.connection.run(say(*words, max_bytes=99)) == whole
         with pytest.raises(StoreError, match="WRONGTYPE"):
-            board.connection.run(say("GET", "stream", max_bytes=99))
+            job_queue.connection.run(say("GET", "stream", max_bytes=99))
     with pytest.raises(StoreError, match="WRONGTYPE"):
-        await stage.board.connection.run(say("GET", "stream", max_bytes=99))
+        await stage.job_queue.connection.run(say("GET", "stream", max_bytes=99))
 
 
 async def test_a_url_that_asks_for_another_protocol_gives_the_same_replies(stage):
-    with JobQueue(f"{stage.url}?protocol=3", "SmallCam9") as board:
-        board.connection.run(say("XADD", "stream", "1-1", "name", "value"))
-        reply = board.connection.run(say("XREAD", "STREAMS", "stream", "0", max_bytes=100))
+    with JobQueue(f"{stage.url}?protocol=3", "SmallCam9") as job_queue:
+        job_queue.connection.run(say("XADD", "stream", "1-1", "name", "value"))
+        reply = job_queue.connection.run(say("XREAD", "STREAMS", "stream", "0", max_bytes=100))
     assert reply == [[b"stream", [[b"1-1", [b"name", b"value"]]]]]

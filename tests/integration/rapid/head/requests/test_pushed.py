@@ -5,29 +5,14 @@ import json
 
 import pytest
 
-from rapid.board.control.store import AsyncControlStore
-from rapid.board.requests.checks import check_spec
-from rapid.board.requests.models import RequestState
+from rapid.coordination.control.store import AsyncControlStore
+from rapid.coordination.requests.checks import check_spec
+from rapid.coordination.requests.models import RequestState
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.pipeline.store import default_pipeline_registry
-from tests.integration.rapid.head.requests.conftest import exposure
+from tests.support.head.pushed import next_record, push_as_the_ocs_does
+from tests.support.head.request_world import exposure
 from tests.support.waiting import TIMEOUT_S, wait_until
-
-
-async def next_record(stage, n: int = 1):
-    """Wait until ``n`` requests are known, and return them, newest first."""
-    last = "$" if not (records := await stage.client.recent()) else "0"
-    async with asyncio.timeout(TIMEOUT_S):
-        while len(records := [*await stage.client.recent(), *await stage.client.recent(refused=True)]) < n:
-            events = await stage.board.events(last, timeout_s=1.0)
-            last = events[-1].event_id if events else last
-    return records
-
-
-def push_as_the_ocs_does(client, payload: dict[str, str]) -> None:
-    """Push values as the OCPS with index 101 does with its configuration: one LPUSH for each."""
-    for key, value in payload.items():
-        client.lpush(key, value)
 
 
 async def test_a_pushed_focus_sweep_gives_best_focus(stage, client):
@@ -89,7 +74,7 @@ async def test_the_request_of_the_active_optics_is_read_and_selects_the_corners(
 
 
 async def test_the_request_of_the_active_optics_runs_the_pipeline_that_the_operators_have_chosen(client, stage):
-    control = AsyncControlStore(stage.board.connection, load_camera("SmallCam9"), default_pipeline_registry())
+    control = AsyncControlStore(stage.job_queue.connection, load_camera("SmallCam9"), default_pipeline_registry())
     await control.change({"wavefront_pipeline": "wavefront_fam"}, by="operator", door="test")
     push_as_the_ocs_does(client, {"SmallCam9-FROM-OCS_CWFS": str(exposure(1))})
     (record,) = await next_record(stage)
@@ -136,4 +121,4 @@ async def test_an_invalid_push_is_refused_visibly(stage, client):
         record = (await next_record(stage, n))[0]
         assert record.state is RequestState.REFUSED, value[:60]
         assert record.error.field == field, value[:60]
-    assert (await stage.board.status()).counters["requests_refused"] == len(INVALID_PUSHES)
+    assert (await stage.job_queue.status()).counters["requests_refused"] == len(INVALID_PUSHES)

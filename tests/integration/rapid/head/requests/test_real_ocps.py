@@ -9,9 +9,9 @@ from pydantic import SecretStr
 
 from rapid.display.app import create_app
 from rapid.display.settings import DisplaySettings
-from tests.integration.rapid.head.requests.conftest import exposure
-from tests.integration.rapid.head.requests.real_ocps import SalIndex, make_script, start_ocps
-from tests.integration.rapid.head.requests.test_pushed import next_record
+from tests.support.head.pushed import next_record
+from tests.support.head.real_ocps import SalIndex, make_script, start_ocps
+from tests.support.head.request_world import exposure
 from tests.support.neighbours import needs, serve_app
 from tests.support.waiting import BEYOND_TIMEOUT_S
 

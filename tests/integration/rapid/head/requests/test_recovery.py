@@ -5,12 +5,12 @@ from types import SimpleNamespace
 
 import pytest
 
-from rapid.board.requests.models import RequestState
 from rapid.client import RequestNotDoneError
+from rapid.coordination.requests.models import RequestState
 from rapid.definitions.pipeline.store import default_pipeline_registry
 from rapid.head.requests.accept import RequestIntake
 from rapid.head.role import Head
-from tests.integration.rapid.head.requests.conftest import exposure
+from tests.support.head.request_world import exposure
 from tests.support.waiting import TIMEOUT_S
 
 
@@ -95,7 +95,7 @@ async def test_an_old_leader_cannot_change_a_request_any_more(stage):
     request = await stage.client.request(exposures=[exposure(1)])
     record = await request.record()
     old = stage.token
-    await stage.board.resign("head-a", old)
+    await stage.job_queue.resign("head-a", old)
     await stage.become_leader("head-b")
     with pytest.raises(RefusedError):
         await stage.server.open_requests.queue.put(record, lead_token=old)
@@ -112,7 +112,7 @@ async def test_a_head_that_loses_redis_while_it_restores_the_requests_tries_agai
         n_attempts += 1
         if n_attempts == 1:
             client.flushall()
-            await stage.board.acquire_leadership("head-c", ttl_ms=100)
+            await stage.job_queue.acquire_leadership("head-c", ttl_ms=100)
         await restore(intake)
         stop.set()
 
@@ -122,7 +122,7 @@ async def test_a_head_that_loses_redis_while_it_restores_the_requests_tries_agai
 
     monkeypatch.setattr(RequestIntake, "restore", lose_redis_and_restore)
     source = SimpleNamespace(arrivals=no_arrivals)
-    head = Head("head-b", stage.camera, stage.board, stage.results, source, default_pipeline_registry())
+    head = Head("head-b", stage.camera, stage.job_queue, stage.results, source, default_pipeline_registry())
     await asyncio.wait_for(head.run(stop), TIMEOUT_S)
     assert n_attempts > 1
     assert not (await request.record()).state.is_final

@@ -5,13 +5,13 @@ from datetime import UTC, datetime
 import pytest
 import sqlalchemy as sa
 
-from rapid.board.requests.models import RequestSpec
+from rapid.coordination.requests.models import RequestSpec
 from rapid.job_queue.models import BatchKey, BatchSpec, WorkerSpec
 from rapid.stores.calibs.affected.store import ProvenanceStore
 from rapid.stores.exclusions.bad_exposures import BadExposureStore
 from rapid.stores.results import schema
 from rapid.stores.results.models import CalibRecord, CalibState, DetectorResult, Provenance
-from tests.integration.rapid.head.requests.conftest import RequestHarness, exposure
+from tests.support.head.request_world import RequestHarness, exposure
 
 NOW = datetime(2026, 11, 20, 20, tzinfo=UTC)
 BEGIN = datetime(2026, 11, 20, 20)  # noqa: DTZ001 - TAI has no zone
@@ -93,7 +93,7 @@ def read_rows(stage: RequestHarness) -> dict[tuple, tuple]:
 async def post_build(stage: RequestHarness, kind: str, members: list[int]) -> None:
     last = members[-1]
     raws = {d.id: f"/raws/{last}/{d.name}.fits" for d in stage.camera.detectors}
-    await stage.board.post(
+    await stage.job_queue.post(
         BatchSpec(
             key=BatchKey(exposure_id=last, pipeline=f"build_{kind}"),
             camera=stage.camera.name,
@@ -120,11 +120,11 @@ async def work_until(stage: RequestHarness, request, state: str):
         if record.state.is_final:
             assert record.state.value == state, record
             return record
-        job = await stage.board.claim(worker, timeout_s=0.2)
+        job = await stage.job_queue.claim(worker, timeout_s=0.2)
         if job is not None:
             numbers = {"psf_fwhm_arcsec": 0.9}
             stage.results.put_result(stage.result(job, numbers))
-            await stage.board.complete(job, numbers)
+            await stage.job_queue.complete(job, numbers)
         await stage.gather()
     raise AssertionError(f"never {state}")
 
@@ -270,7 +270,7 @@ async def test_batches_that_expired_from_redis_are_posted_again(night: RequestHa
     some = sorted(night.camera.science_ids)[0]
     calib_id = bad.replace("*", f"{some:03d}")
     await night.kill()
-    await night.board.connection.run(_flush())
+    await night.job_queue.connection.run(_flush())
     await night.become_leader("head-b")
     before = read_rows(night)
     night.results.set_calib_state(night.camera.name, calib_id, CalibState.WITHDRAWN, author="ann", reason="bad")

@@ -6,10 +6,10 @@ import json
 import pytest
 from typer.testing import CliRunner
 
-from rapid.board.requests.models import RequestSpec
 from rapid.cli import app
+from rapid.coordination.requests.models import RequestSpec
 from rapid.errors import RapidError
-from tests.integration.rapid.head.requests.conftest import exposure
+from tests.support.head.request_world import exposure
 
 
 async def run(stage, *words: str, given: str | None = None):

@@ -5,9 +5,9 @@ import json
 
 import pytest
 
-from rapid.board.requests.models import RequestState
 from rapid.client import NoAnswerError, RequestNotDoneError
-from tests.integration.rapid.head.requests.conftest import exposure
+from rapid.coordination.requests.models import RequestState
+from tests.support.head.request_world import exposure
 from tests.support.valkey import calls_between
 from tests.support.waiting import TIMEOUT_S
 
@@ -128,7 +128,7 @@ async def test_a_group_of_unknown_size_ends_after_its_quiet_time(stage):
     request = await stage.client.request(group="g")
     await stage.work()
     await stage.wait_for_state(request, "waiting")
-    await stage.board.advance_clock(61_000)
+    await stage.job_queue.advance_clock(61_000)
     stage.server.open_requests.wake.set()
     answer = await request.wait(TIMEOUT_S)
     assert len(answer.exposures) == 2
@@ -208,7 +208,7 @@ async def test_a_guaranteed_exposure_is_posted_on_every_detector_as_it_arrives(s
 
 async def test_a_guaranteed_exposure_that_was_shed_before_is_processed_completely(stage):
     await stage.take(1, later=[90, 91])
-    await stage.board.status()
+    await stage.job_queue.status()
     request = await stage.client.request(exposures=[exposure(1)], guaranteed=True)
     await stage.wait_for_state(request, "running")
     await stage.work()
@@ -228,7 +228,7 @@ async def test_a_cancelled_request_removes_its_waiting_jobs(stage):
     assert record.error.message == "cancelled by tester"
     assert await stage.work() == []
     assert len(ran) == 2
-    assert (await stage.board.status()).queues[0].current == 0
+    assert (await stage.job_queue.status()).queues[0].current == 0
 
 
 async def test_the_nights_own_jobs_are_not_cancelled_with_a_request(stage):
@@ -245,7 +245,7 @@ async def test_a_request_expires_at_its_deadline_with_its_partial_results(stage)
     await stage.work()
     request = await stage.client.request(exposures=[exposure(1), exposure(2)], deadline_s=30)
     await stage.wait_for_state(request, "waiting")
-    await stage.board.advance_clock(31_000)
+    await stage.job_queue.advance_clock(31_000)
     stage.server.open_requests.wake.set()
     with pytest.raises(RequestNotDoneError) as caught:
         await request.wait(TIMEOUT_S)
@@ -261,7 +261,7 @@ async def test_the_wait_for_an_overtaken_exposure_times_out(stage):
     await stage.skip_grace_period()
     request = await stage.client.request(exposures=[exposure(4)])
     await stage.wait_for_state(request, "waiting")
-    await stage.board.advance_clock(61_000)
+    await stage.job_queue.advance_clock(61_000)
     stage.server.open_requests.wake.set()
     with pytest.raises(RequestNotDoneError, match="but this one has not") as caught:
         await request.wait(TIMEOUT_S)
@@ -305,7 +305,7 @@ async def test_an_urgent_request_goes_before_the_newest_exposure_of_the_backlog(
     await stage.take(9)
     request = await stage.client.request(exposures=[exposure(1)], reuse=False, priority="urgent")
     await stage.wait_for_state(request, "running")
-    status = await stage.board.status()
+    status = await stage.job_queue.status()
     assert status.queues[0].current + status.running == 18
     request_2 = await stage.client.request(exposures=[exposure(1)], reuse=False, priority="backlog", run="later")
     await stage.wait_for_state(request_2, "running")
@@ -384,7 +384,7 @@ async def test_a_summary_announced_while_the_last_one_is_being_read_is_not_misse
         last = "0"
         async with asyncio.timeout(TIMEOUT_S):
             while not any(t.is_summary_stale for f in stage.server.open_requests for t in f.tracked_batches.values()):
-                events = await stage.board.events(last, timeout_s=1.0)
+                events = await stage.job_queue.events(last, timeout_s=1.0)
                 last = events[-1].event_id if events else last
         announced.set()
 

@@ -6,17 +6,17 @@ import os
 import pytest
 import redis
 
-from rapid.board.requests.pushed import read_pushed
-from rapid.board.requests.store import AsyncRequestQueue
+from rapid.coordination.requests.pushed import read_pushed
+from rapid.coordination.requests.store import AsyncRequestQueue
 from rapid.definitions.duties import READ_ONLY_BUTLER_VARIABLE, Duty
 from rapid.errors import ConfigurationError
 from rapid.system.ingest import check_ingest
 from rapid.system.publish import publish_nights, run_publish
 from rapid.system.role_settings import needs_ingest
 from rapid.system.settings import make_settings
-from tests.integration.rapid.head.requests.conftest import exposure
-from tests.integration.rapid.head.requests.test_pushed import next_record
-from tests.integration.rapid.publish.consdb_server import serve_consdb
+from tests.support.head.pushed import next_record
+from tests.support.head.request_world import exposure
+from tests.support.publish.consdb_server import serve_consdb
 from tests.support.records import make_result, make_summary
 from tests.support.waiting import TIMEOUT_S
 
@@ -34,7 +34,7 @@ async def test_the_requests_of_ocps_are_left_alone_but_our_own_are_answered(stag
     await stage.kill()
     await stage.become_leader(answers_ocps=False)
     key, spec = "SmallCam9-FROM-OCS_EXPOSURES", read_pushed("EXPOSURES", str(exposure(1)).encode())
-    requests = AsyncRequestQueue(stage.board.connection, stage.camera.name)
+    requests = AsyncRequestQueue(stage.job_queue.connection, stage.camera.name)
     with redis.Redis.from_url(stage.url) as client:
         client.lpush(key, exposure(1))
         for door in ("uws", "http"):

@@ -8,15 +8,15 @@ import redis
 from lsst.daf.butler import Butler
 
 from rapid.base.runtime.tasks import background_tasks
-from rapid.board.requests.pushed import read_pushed
-from rapid.board.requests.store import AsyncRequestQueue
+from rapid.coordination.requests.pushed import read_pushed
+from rapid.coordination.requests.store import AsyncRequestQueue
 from rapid.definitions.camera.store import load_camera
 from rapid.job_queue.client import AsyncJobQueue
 from rapid.job_queue.leadership import Leadership
 from rapid.publish.active_optics_requests import RequestDeadlines, find_awaited_visit
-from tests.integration.rapid.head.requests.conftest import exposure
-from tests.integration.rapid.head.requests.test_pushed import next_record
-from tests.integration.rapid.publish.aos_repository import CHAIN, AosRepository
+from tests.support.head.pushed import next_record
+from tests.support.head.request_world import exposure
+from tests.support.publish.aos_repository import CHAIN, AosRepository
 from tests.support.users import add_users, remove_users, url_for_role
 from tests.support.waiting import TIMEOUT_S
 
@@ -59,7 +59,7 @@ async def test_a_request_without_raws_is_answered_at_its_deadline_by_the_active_
 
     def watch(*, deadline_s: float, is_active: bool = True) -> RequestDeadlines:
         options = {"may_send": lambda: is_active, "deadline_s": deadline_s}
-        return RequestDeadlines(repository.destination, summit.board, CAMERA, **options)
+        return RequestDeadlines(repository.destination, summit.job_queue, CAMERA, **options)
 
     overdue = watch(deadline_s=0.0)
     await overdue.answer_due()  # the repository does not have the visit yet
@@ -79,11 +79,13 @@ async def test_a_refused_request_is_answered_at_once(summit, repository, monkeyp
     monkeypatch.setattr(
         repository.destination, "complete", lambda *what: (complete(*what), loop.call_soon_threadsafe(is_answered.set))
     )
-    deadlines = RequestDeadlines(repository.destination, summit.board, CAMERA, may_send=lambda: True, deadline_s=250.0)
+    deadlines = RequestDeadlines(
+        repository.destination, summit.job_queue, CAMERA, may_send=lambda: True, deadline_s=250.0
+    )
     async with background_tasks(deadlines.run()):
         push(summit)
         await asyncio.wait_for(is_answered.wait(), TIMEOUT_S)
-    assert len(await AsyncRequestQueue(summit.board.connection, "LSSTCam").recent(refused=True)) == 1
+    assert len(await AsyncRequestQueue(summit.job_queue.connection, "LSSTCam").recent(refused=True)) == 1
     assert list_tables(repository) == CORNERS
 
 
@@ -96,9 +98,9 @@ async def test_a_request_that_no_head_reads_is_answered_with_the_rights_of_a_rol
     with redis.Redis.from_url(summit.url) as client:
         client.lpush("LSSTCam-FROM-OCS_CWFS", "not an id", VISIT)
     if is_collected:
-        requests = AsyncRequestQueue(summit.board.connection, "LSSTCam")
+        requests = AsyncRequestQueue(summit.job_queue.connection, "LSSTCam")
         await requests.collect_pushed("LSSTCam-FROM-OCS_CWFS", door="ocs", kind="CWFS")
-    publisher = Leadership(summit.board, "publisher", role="publish", ttl_s=600.0)
+    publisher = Leadership(summit.job_queue, "publisher", role="publish", ttl_s=600.0)
     assert await publisher.take()
     add_users(summit.url, "LSSTCam")
     try:

@@ -7,13 +7,14 @@ from collections.abc import Callable
 import pytest
 
 from rapid.definitions.camera.store import load_camera
+from rapid.outside.arrival.copies import KeptRaws
 from rapid.outside.arrival.models import Arrival, RawArrived, RawQuarantined
 from tests.support.s3 import serve_s3
 from tests.support.waiting import TIMEOUT_S
 
 
 class ArrivalCollector:
-    """Collects the arrivals of a source, and waits for them."""
+    """Collects the arrivals of a source without the copies, as the ingest role does, and waits for them."""
 
     def __init__(self, source) -> None:
         self.source = source
@@ -22,11 +23,11 @@ class ArrivalCollector:
         self._task = asyncio.create_task(self._collect())
 
     async def _collect(self) -> None:
-        iterator = self.source.arrivals()
+        iterator, kept_raws = self.source.arrivals(), KeptRaws()
         try:
             async for arrival in iterator:
                 async with self._changed:
-                    self.messages.append(arrival)
+                    self.messages += kept_raws.admit(arrival)
                     self._changed.notify_all()
         finally:
             await iterator.aclose()

@@ -1,8 +1,6 @@
 """Raws that land in a bucket, over a real S3 API."""
 
 import io
-import json
-import os
 import threading
 from contextlib import closing
 from functools import partial
@@ -15,6 +13,7 @@ from fastapi import FastAPI
 from httpx import ASGITransport
 
 from rapid.base.runtime.tasks import background_tasks
+from rapid.definitions.exposure.byte_ranges import FileRanges
 from rapid.errors import ConfigurationError, NotFoundError, StoreError
 from rapid.head.services.notifications import ForwardedNotifications, forward_to_leader
 from rapid.head.services.protocol import LeaderContext, ServiceSettings
@@ -23,47 +22,14 @@ from rapid.job_queue.client import AsyncJobQueue
 from rapid.outside.arrival.bucket import BucketSource
 from rapid.outside.arrival.bucket_listing import ListedObject, list_all_objects, list_newest_objects
 from rapid.outside.arrival.models import ExpectedSensors, HeaderCorrected, RawArrived, RawQuarantined
-from rapid.outside.arrival.source import open_source, read_raw
+from rapid.outside.arrival.source import open_raw, open_source, read_raw
 from rapid.outside.arrival.webhook import notify_router
 from rapid.stores.products.s3 import S3Store, parse_store_url
 from rapid.stores.results.store import open_results
+from tests.support.outside.bucket import DAY, Bucket, make_notification
 from tests.support.raws import make_raw, raw_name
 from tests.support.s3 import serve_s3
 from tests.support.valkey import serve_valkey
-
-DAY = 20261120 * 100_000
-
-
-class Bucket:
-    """A bucket of raws."""
-
-    def __init__(self, server) -> None:
-        self.name = f"raws-{os.urandom(6).hex()}"
-        self.url = server.make_bucket(self.name)
-        self._client = server.client()
-
-    def key(self, seq_num: int, detector_name: str = "R22_S11") -> str:
-        return f"LSSTCam/20261120/MC_O_20261120_{seq_num:06d}/{raw_name(seq_num, detector_name)}"
-
-    def put(self, key: str, data: bytes) -> str:
-        return self._client.put_object(Bucket=self.name, Key=key, Body=data)["ETag"]
-
-    def put_raw(self, seq_num: int, raft: str = "R22") -> str:
-        key = self.key(seq_num, f"{raft}_S11")
-        self.put(key, make_raw(seq_num, raft))
-        return key
-
-    def delete(self, key: str) -> None:
-        self._client.delete_object(Bucket=self.name, Key=key)
-
-    def record(self, key: str, **changes) -> dict:
-        thing = {"key": key.replace("+", "%2B").replace(" ", "+"), "size": 1, **changes}
-        return {"eventName": "ObjectCreated:Put", "s3": {"bucket": {"name": self.name}, "object": thing}}
-
-    def record_of(self, key: str, **changes) -> dict:
-        about = self._client.head_object(Bucket=self.name, Key=key)
-        fields = {"size": about["ContentLength"], "eTag": about["ETag"].strip('"')}
-        return self.record(key, **(fields | changes))
 
 
 @pytest.fixture
@@ -80,10 +46,6 @@ async def notified_watch(bucket, watch, lsstcam):
     await watched.count(1)
     watched.messages.clear()
     return watched
-
-
-def make_notification(*records) -> bytes:
-    return json.dumps({"Records": records}).encode()
 
 
 async def test_existing_raws_arrive_newest_first_and_can_be_read_by_their_uri(bucket, watch, lsstcam):
@@ -382,9 +344,9 @@ def test_a_response_that_is_not_from_an_s3_server_is_a_store_error(s3_server, ls
         server.server_close()
 
 
-async def post(source, body: bytes, forward=None) -> httpx.Response:
+async def post(source, body: bytes, forward=None, secret=None) -> httpx.Response:
     app = FastAPI()
-    app.include_router(notify_router(source, forward))
+    app.include_router(notify_router(source, forward, secret=secret))
     async with httpx.AsyncClient(transport=ASGITransport(app), base_url="http://test") as client:
         return await client.post("/notify", content=body)
 
@@ -423,11 +385,30 @@ async def test_the_webhook_accepts_any_body(bucket, body, status):
 
 
 async def test_the_webhook_refuses_records_without_the_secret(bucket):
-    source = BucketSource(parse_store_url(bucket.url), secret="hush")
+    send = partial(post, BucketSource(parse_store_url(bucket.url)), secret="hush")
     record = bucket.record("a/b.fits")
-    assert (await post(source, make_notification(record))).status_code == 401
-    assert (await post(source, make_notification({**record, "opaqueData": "wrong"}))).status_code == 403
-    assert (await post(source, make_notification({**record, "opaqueData": "hush"}))).status_code == 200
+    assert (await send(make_notification(record))).status_code == 401
+    assert (await send(make_notification({**record, "opaqueData": "wrong"}))).status_code == 403
+    assert (await send(make_notification({**record, "opaqueData": "hush"}))).status_code == 200
+
+
+async def test_without_a_secret_a_notification_only_says_where_to_look(bucket):
+    source, record, forwarded = BucketSource(parse_store_url(bucket.url)), bucket.record_of(bucket.put_raw(1)), []
+
+    async def forward(created):
+        forwarded.extend(created)
+
+    await post(source, make_notification(record), forward)
+    await post(source, make_notification({**record, "opaqueData": "hush"}), forward, secret="hush")
+    assert [(event.size_bytes is None, not event.etag) for event in forwarded] == [(True, True), (False, False)]
+
+
+def test_a_large_object_is_not_held_in_memory(bucket, monkeypatch):
+    uri = parse_store_url(bucket.url).uri(bucket.put_raw(1))
+    held = open_raw(uri)
+    monkeypatch.setattr("rapid.outside.arrival.bucket.MAX_HELD_BYTES", 1000)
+    copied = open_raw(uri)
+    assert (type(held), type(copied), copied[:]) == (bytes, FileRanges, held)
 
 
 def test_reading_a_missing_object_raises_not_found(bucket):

@@ -15,6 +15,7 @@ import pytest
 from watchdog.observers import Observer
 
 from rapid.errors import ConfigurationError, NotFoundError, TruncatedRawError
+from rapid.head.alerts.arrivals import is_foreign_file_error
 from rapid.outside.arrival import directory, finder
 from rapid.outside.arrival.decide import SettleTimes
 from rapid.outside.arrival.directory import DirectorySource
@@ -63,6 +64,13 @@ async def test_a_raw_that_is_written_arrives(root, watched):
     assert raw.name.detector_name == "R22_S11"
     assert raw.replaces is None
     assert read_raw(raw.uri) == make_raw(1)
+
+
+async def test_an_image_in_another_format_is_reported_as_skipped(root, watched):
+    (root / "IMG_0042.CR2").write_bytes(b"II*")
+    (skipped,) = await watched.count(1)
+    assert is_foreign_file_error(skipped.code)
+    assert skipped.reason == "files that end in .cr2 are not read; save FITS or XISF"
 
 
 async def test_the_header_comes_with_the_arrival_and_can_be_read_again_from_the_file(root, watched):

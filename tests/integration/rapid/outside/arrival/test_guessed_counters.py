@@ -8,12 +8,13 @@ from rapid.cli.camera.new import infer_camera
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.exposure.reader import read_info
 from rapid.head.raw_update import RawUpdate
-from rapid.outside.arrival.arrival_filter import ArrivalFilter
+from rapid.outside.arrival.copies import KeptRaws
 from rapid.outside.arrival.exposure_numbers import SequenceNumberAssigner
 from rapid.outside.arrival.inspect_file import make_raw_version
 from rapid.outside.arrival.listing import RawListing
+from rapid.outside.arrival.messages import make_arrival
 from rapid.stores.results.raw_contents import EnqueuedRaws
-from tests.integration.rapid.outside.arrival.test_other_programs import BEGIN, inspect_raw_file, make_pixels, write
+from tests.support.outside.other_programs import BEGIN, inspect_raw_file, make_pixels, write
 
 COUNTERS = (1, 2, 1, 2, 3)
 
@@ -75,10 +76,10 @@ def test_another_file_with_the_same_counter_and_start_is_not_merged_silently(pat
     monkeypatch.setenv("RAPID_CAMERA_PATH", str(paths[0].parents[1]))
     second_ccd = write(paths[0].with_name("second_ccd.fits"), make_pixels(9), EXPNUM=1)
 
-    arrival_filter, arrivals = ArrivalFilter(), []
+    kept_raws, arrivals = KeptRaws(), []
     for path in (paths[0], second_ccd):
         file = inspect_raw_file(path, camera)
         version = make_raw_version(str(path), file.stat_signature, file.fingerprint_text)
-        arrivals += arrival_filter.admit_all(file.header, version)
+        arrivals += kept_raws.admit(make_arrival(file.header, version))
 
     assert "those of different CCDs" in arrivals[-1].reason

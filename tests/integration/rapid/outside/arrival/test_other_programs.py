@@ -1,6 +1,6 @@
 """Other programs edit, copy, stack and preallocate the files in a watched folder, and cameras write them quickly."""
 
-from datetime import datetime, timedelta
+from datetime import timedelta
 from pathlib import Path
 
 import numpy as np
@@ -17,45 +17,28 @@ from rapid.definitions.exposure.reader import read_info
 from rapid.definitions.pipeline.store import load_pipeline
 from rapid.errors import TruncatedRawError
 from rapid.head.raw_update import RawUpdate
-from rapid.outside.arrival.arrival_filter import ArrivalFilter
-from rapid.outside.arrival.decide import FileKind, SettleTimes
+from rapid.outside.arrival.copies import KeptRaws
+from rapid.outside.arrival.decide import SettleTimes
 from rapid.outside.arrival.directory import DirectorySource
 from rapid.outside.arrival.exposure_numbers import SequenceNumberAssigner
-from rapid.outside.arrival.inspect_file import inspect_file, make_raw_version
+from rapid.outside.arrival.inspect_file import make_raw_version
 from rapid.outside.arrival.listing import RawListing
+from rapid.outside.arrival.messages import make_arrival
 from rapid.outside.arrival.models import RawArrived, RawQuarantined
 from rapid.outside.arrival.raw_relation import RawRelation, compare_raws
 from rapid.outside.arrival.source import open_source, read_raw
 from rapid.stores.results.raw_contents import EnqueuedRaws
 from rapid.system.standalone.exposures import read_exposures
 from rapid.worker.run import PipelineRunner, RawInput
-from tests.integration.rapid.outside.arrival.test_bucket import Bucket
+from tests.support.outside.bucket import Bucket
+from tests.support.outside.other_programs import BEGIN, HEADER, inspect_raw_file, make_pixels, write
 
 pytestmark = pytest.mark.filterwarnings("ignore:Callback with id:RuntimeWarning")
-
-BEGIN = datetime.fromisoformat("2026-11-21T03:00:00")
-HEADER = {"INSTRUME": "Small", "IMAGETYP": "LIGHT", "EXPTIME": 30.0, "FILTER": "R", "DATE-OBS": BEGIN.isoformat()}
-
-
-def make_pixels(seed=0):
-    return np.random.default_rng(seed).poisson(500, (200, 300)).astype(np.uint16)
-
-
-def write(path, pixels=None, **keys):
-    path.parent.mkdir(parents=True, exist_ok=True)
-    fits.PrimaryHDU(make_pixels() if pixels is None else pixels, fits.Header(HEADER | keys)).writeto(
-        path, overwrite=True
-    )
-    return path
 
 
 @pytest.fixture
 def camera(tmp_path):
     return infer_camera([write(tmp_path / "sample.fits")], tmp_path / "cameras").camera
-
-
-def inspect_raw_file(path, camera):
-    return inspect_file(str(path), kind=FileKind.RAW, camera=camera)
 
 
 def content(path, camera):
@@ -92,9 +75,9 @@ def test_only_new_pixels_count_as_a_retaken_exposure(tmp_path, camera, pixels, k
 )
 def test_the_raw_counts_and_its_processed_copy_is_listed(tmp_path, camera, order, name, pixels, keys):
     raw, copy = write(tmp_path / "light.fits"), write(tmp_path / name, pixels, **keys)
-    arrivals, admitted = [], ArrivalFilter()
+    arrivals, admitted = [], KeptRaws()
     for path in (raw, copy)[::order]:
-        arrivals += admitted.admit_all(inspect_raw_file(path, camera).header, content(path, camera))
+        arrivals += admitted.admit(make_arrival(inspect_raw_file(path, camera).header, content(path, camera)))
     listed = [(arrival.uri, arrival.code) for arrival in arrivals if isinstance(arrival, RawQuarantined)]
     last = [arrival for arrival in arrivals if isinstance(arrival, RawArrived)][-1]
     assert listed == [(str(copy), "raw_smaller_copy" if "XBINNING" in keys else "raw_processed_copy")]
@@ -283,7 +266,8 @@ def test_a_master_with_only_electrons_per_count_has_the_mode_of_the_raws(tmp_pat
         ("Flats/0001.fits", {"IMAGETYP": "", "OBJECT": "M31"}, "flat", False),
         ("bias_0001.fits", {"IMAGETYP": ""}, "bias", False),
         ("Dark_Shark_0001.fits", {"IMAGETYP": "", "OBJECT": "Dark Shark"}, "unknown", False),
-        ("darks/0001.fits", {}, "science", False),
+        ("darks/0001.fits", {}, "dark", False),  # It is typed as sky, but has no stars.
+        ("Dark Shark/0001.fits", {}, "science", False),
     ],
 )
 def test_a_calibration_of_another_program_is_recognised(tmp_path, camera, name, keys, image_type, is_master):

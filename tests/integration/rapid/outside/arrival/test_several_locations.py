@@ -9,7 +9,7 @@ from rapid.outside.arrival.listing import RawListing
 from rapid.outside.arrival.recent_nights import follow_current_night
 from rapid.outside.arrival.source import list_buckets, open_source
 from rapid.system.settings import RoleSettings, make_settings
-from tests.integration.rapid.outside.arrival.test_bucket import DAY, Bucket, make_notification
+from tests.support.outside.bucket import DAY, Bucket, make_notification
 from tests.support.raws import make_raw, raw_name
 
 

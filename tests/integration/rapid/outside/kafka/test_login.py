@@ -16,9 +16,9 @@ from confluent_kafka import Producer
 from rapid.errors import StoreError
 from rapid.outside.kafka.models import KafkaConfig
 from rapid.outside.kafka.subscription import Subscription
-from tests.integration.rapid.outside.kafka.conftest import SHORT_TIMEOUTS
 from tests.support.kafka_login import make_login_options, serve_login
 from tests.support.neighbours import needs
+from tests.support.outside.kafka import SHORT_TIMEOUTS
 from tests.support.waiting import TIMEOUT_S, wait_until
 
 PASSWORD = 'with "quotes", = and \\'

@@ -12,9 +12,9 @@ from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 import fastavro
 import pytest
 
-from rapid.board.next_visit.announcements import VisitAnnouncements
-from rapid.board.next_visit.models import NextVisit
-from rapid.board.next_visit.topics import VisitTopics
+from rapid.coordination.next_visit.announcements import VisitAnnouncements
+from rapid.coordination.next_visit.models import NextVisit
+from rapid.coordination.next_visit.topics import VisitTopics
 from rapid.definitions.camera.store import load_camera
 from rapid.errors import StoreError
 from rapid.ingest import store
@@ -38,9 +38,9 @@ def valkey(tmp_path_factory):
 
 
 @pytest.fixture
-async def board(valkey, request):
+async def job_queue(valkey, request):
     async with AsyncJobQueue(valkey.url, f"LSSTCam_{abs(hash(request.node.name))}") as items:
-        await items.load()
+        await items.load_lua_functions()
         yield items
 
 
@@ -97,19 +97,19 @@ def notification(bucket: str, key: str) -> dict:
     }
 
 
-async def queued(board: AsyncJobQueue) -> list[str]:
+async def queued(job_queue: AsyncJobQueue) -> list[str]:
     """Return the ingest role's queue, oldest first."""
 
     def ask():
-        items = yield store.Command(("LRANGE", f"{board.prefix}{store.QUEUE_KEY}", 0, -1))
+        items = yield store.Command(("LRANGE", f"{job_queue.prefix}{store.QUEUE_KEY}", 0, -1))
         return [bytes(item).decode() for item in reversed(items)]
 
-    return await board.connection.run(ask())
+    return await job_queue.connection.run(ask())
 
 
-async def test_notifications_are_queued_and_invalid_or_foreign_records_block_none(broker, board) -> None:
+async def test_notifications_are_queued_and_invalid_or_foreign_records_block_none(broker, job_queue) -> None:
     key = "LSSTCam/20261120/MC_O_20261120_000001/MC_O_20261120_000001_R22_S11.fits"
-    door = NotificationEndpoint(CAMERA, board, NotificationSettings(frozenset({"raws"})))
+    door = NotificationEndpoint(CAMERA, job_queue, NotificationSettings(frozenset({"raws"})))
     taker = CountingHandler(NotificationTopics(door).take, 6)
     broker.put(
         "notifications",
@@ -125,12 +125,12 @@ async def test_notifications_are_queued_and_invalid_or_foreign_records_block_non
         assert (await taker.wait())[-1] == "taken"
     assert "PayloadError" in taker.outcomes
     assert taker.outcomes.count("taken") == 1
-    assert await queued(board) == [f"s3://raws/{key}"]
+    assert await queued(job_queue) == [f"s3://raws/{key}"]
 
 
-async def test_during_a_redis_outage_nothing_is_committed_and_nothing_is_lost(broker, board) -> None:
+async def test_during_a_redis_outage_nothing_is_committed_and_nothing_is_lost(broker, job_queue) -> None:
     keys = [f"LSSTCam/20261120/x/MC_O_20261120_00000{n}_R22_S11.fits" for n in range(1, 6)]
-    take = NotificationTopics(NotificationEndpoint(CAMERA, board, NotificationSettings(frozenset({"raws"})))).take
+    take = NotificationTopics(NotificationEndpoint(CAMERA, job_queue, NotificationSettings(frozenset({"raws"})))).take
     failures = iter([False, False, True, True])
 
     async def fail_during_outage(record: KafkaMessage) -> RecordOutcome:
@@ -142,18 +142,18 @@ async def test_during_a_redis_outage_nothing_is_committed_and_nothing_is_lost(br
     taker = CountingHandler(fail_during_outage, 5)
     async with relaying(broker, ["away"], taker.take, group="a"):
         await taker.wait()
-    assert await queued(board) == [f"s3://raws/{key}" for key in keys]
+    assert await queued(job_queue) == [f"s3://raws/{key}" for key in keys]
     # A successor begins after them: they were committed.
     broker.put("away", notification("raws", keys[0]))
     taker = CountingHandler(take, 1)
     async with relaying(broker, ["away"], taker.take, group="a"):
         await taker.wait()
-    assert len(await queued(board)) == 6
+    assert len(await queued(job_queue)) == 6
 
 
-async def test_records_are_redelivered_if_the_process_died_before_the_commit(broker, board) -> None:
+async def test_records_are_redelivered_if_the_process_died_before_the_commit(broker, job_queue) -> None:
     key = "LSSTCam/20261120/x/MC_O_20261120_000009_R22_S11.fits"
-    take = NotificationTopics(NotificationEndpoint(CAMERA, board, NotificationSettings(frozenset({"raws"})))).take
+    take = NotificationTopics(NotificationEndpoint(CAMERA, job_queue, NotificationSettings(frozenset({"raws"})))).take
     broker.put("killed", notification("raws", key))
     died = Subscription(broker.config(), ["killed"], group="k")
 
@@ -170,7 +170,7 @@ async def test_records_are_redelivered_if_the_process_died_before_the_commit(bro
     taker = CountingHandler(take, 1)
     async with relaying(broker, ["killed"], taker.take, group="k"):
         await taker.wait()
-    assert await queued(board) == [f"s3://raws/{key}"] * 2, "told twice rather than never: once in the repository"
+    assert await queued(job_queue) == [f"s3://raws/{key}"] * 2, "told twice rather than never: once in the repository"
 
 
 SCHEMA = {
@@ -221,9 +221,9 @@ def registry() -> Iterator[str]:
     server.server_close()
 
 
-async def test_visits_are_announced_from_avro_and_json_and_canceled(broker, board, registry) -> None:
+async def test_visits_are_announced_from_avro_and_json_and_canceled(broker, job_queue, registry) -> None:
     config = broker.config(visits=("visits",), canceled=("canceled",), schemas=registry)
-    desk = VisitAnnouncements("LSSTCam", board)
+    desk = VisitAnnouncements("LSSTCam", job_queue)
     topics = VisitTopics(desk, config)
     broker.put(
         "visits",

@@ -11,15 +11,15 @@ from rapid.errors import ConfigurationError
 from rapid.stores.alerts.models import Severity
 from rapid.stores.alerts.silences import SilenceStore
 from rapid.stores.alerts.store import AlertStore
-from tests.integration.rapid.publish.alerts.services import (
+from tests.support.alertmanager import serve_alertmanager
+from tests.support.alerts.messages import BAD, LAST, set_conditions
+from tests.support.alerts.services import (
     PagerDuty,
     Squadcast,
     make_certificate,
     serve_mail,
     serve_web,
 )
-from tests.integration.rapid.publish.alerts.test_messages import BAD, LAST, set_conditions
-from tests.support.alertmanager import serve_alertmanager
 
 SERIOUS = BAD.model_copy(update={"severity": Severity.SERIOUS})
 ANN, BOB = "ann@example.org", "bob@example.org"

@@ -11,8 +11,8 @@ from rapid.cli import app as root_app
 from rapid.cli.alerts import alerts_app
 from rapid.cli.night.command import night_app
 from rapid.errors import BadRequestError
-from tests.integration.rapid.publish.alerts.conftest import EXAMPLE_RULES, make_judged_summary
-from tests.integration.rapid.publish.alerts.test_messages import BAD, set_conditions
+from tests.support.alerts.messages import BAD, set_conditions
+from tests.support.alerts.receivers import EXAMPLE_RULES, make_judged_summary
 from tests.support.telemetry import write_series
 from tests.support.valkey import serve_valkey
 
@@ -54,7 +54,7 @@ def test_the_night_is_paused_and_an_alert_is_acknowledged_and_silenced(rapid, re
     rapid(night_app, "pause", "--reason", "High humidity")
     assert json.loads(rapid(night_app, "state", "--json")).items() >= {("state", "paused"), ("reason", "High humidity")}
     set_conditions(results, BAD)
-    assert rapid(alerts_app, "acknowledge", "1") == rapid(root_app, "alerts", "seen", "1")
+    assert rapid(alerts_app, "acknowledge", "1") == rapid(root_app, "alerts", "acknowledge", "1")
     for target in ("1", "poor_exposures"):
         assert ": exposures until" in rapid(alerts_app, "silence", target, "--for", "1.5h", "--reason", "Tests")
     assert "(silenced by" in rapid(alerts_app, "list")

@@ -6,13 +6,16 @@ from datetime import UTC, datetime
 import pytest
 from PIL import Image
 
+from rapid.alerts.messages import ReportMessage
+from rapid.errors import RefusedError
+from rapid.publish.alerts.channels.mail import Mail
 from rapid.publish.alerts.trial import LINKED_PICTURE
 from rapid.stores.alerts.models import Severity
 from rapid.stores.alerts.store import AlertStore
 from rapid.stores.products.store import open_products
-from tests.integration.rapid.publish.alerts.conftest import make_judged_summary
-from tests.integration.rapid.publish.alerts.services import serve_mail, serve_web
-from tests.integration.rapid.publish.alerts.test_messages import BAD, LAST, list_statuses, set_conditions
+from tests.support.alerts.messages import BAD, LAST, list_statuses, set_conditions
+from tests.support.alerts.receivers import make_judged_summary
+from tests.support.alerts.services import serve_mail, serve_web
 from tests.support.ntfy import read_topic, serve_ntfy
 from tests.support.waiting import async_wait_until
 
@@ -82,6 +85,12 @@ def test_a_mail_is_sent_without_the_picture_that_the_server_refuses(results, sta
         start_publisher(f"{{email: ann@example.org, smtp: '{mailbox.address}'}}")()
     (mail,) = mailbox.read("ann@example.org")
     assert mail.get_content_type() == "text/plain"
+
+
+def test_a_mail_beyond_the_announced_size_is_refused_for_good():
+    report = ReportMessage("id", "LSSTCam", 20261120, "A night", "Good.", "Good.", html="x" * 9000)
+    with serve_mail(data_size_limit=2000) as mailbox, pytest.raises(RefusedError, match="552"):
+        Mail(email="ann@example.org", smtp=mailbox.address).send_report(report, ["ann@example.org"])
 
 
 def test_the_test_alert_links_to_a_picture_that_the_display_has(web, send_test):

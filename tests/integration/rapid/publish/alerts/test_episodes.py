@@ -6,8 +6,8 @@ import pytest
 
 from rapid.alerts.past import try_rules
 from rapid.stores.results.models import DetectorStatus
-from tests.integration.rapid.publish.alerts.conftest import CAMERA, make_verdict
-from tests.integration.rapid.publish.alerts.site import FRAMES, Site
+from tests.support.alerts.receivers import CAMERA, make_verdict
+from tests.support.alerts.site import FRAMES, Site
 
 
 @pytest.fixture
@@ -16,7 +16,7 @@ def site(results, read):
 
 
 def list_subjects(site: Site) -> list[str]:
-    return [alert.trouble.subject for alert in site.list_alerts()]
+    return [alert.problem.subject for alert in site.list_alerts()]
 
 
 def count_tried(site: Site) -> int:
@@ -58,7 +58,7 @@ def test_a_recurrence_reopens_the_alert_and_holds_it_for_half_an_hour(site):
     assert [alert.resolution for alert in site.list_alerts()] == ["recovered"]
     site.observe("T" + "." * 10)
     (alert,) = site.list_alerts()
-    assert (alert.is_open, alert.trouble.is_recovering) == (True, True)
+    assert (alert.is_open, alert.problem.is_recovering) == (True, True)
     site.observe(".")
     assert not site.list_alerts()[0].is_open
 
@@ -67,14 +67,14 @@ def test_a_dry_run_says_when_an_alert_was_resolved_after_its_relapses(site):
     site.observe("T...T" + "." * 11)
     (alert,) = site.list_alerts()
     (tried,) = try_rules(site.rules, site.results, CAMERA, 20251120, telemetry=None)["bad_exposure"].calls
-    assert abs((tried.resolved_at - tried.at) - (alert.over_at - alert.begun_at)) <= site.cadence
+    assert abs((tried.resolved_at - tried.at) - (alert.resolved_at - alert.begun_at)) <= site.cadence
 
 
 def test_neither_a_focus_sweep_nor_cloud_resolves_a_focus_alert(site):
     site.observe("FF")
     site.observe("..F....", image_type="focus")
     site.observe("NNN")
-    assert [(alert.trouble.subject, alert.is_open) for alert in site.list_alerts()] == [
+    assert [(alert.problem.subject, alert.is_open) for alert in site.list_alerts()] == [
         ("image_quality", True),
         ("transparency", True),
     ]
@@ -84,21 +84,21 @@ def test_neither_a_focus_sweep_nor_cloud_resolves_a_focus_alert(site):
 def test_the_final_verdict_continues_or_corrects_the_alert_of_the_provisional_one(site, final, expected):
     site.expose(make_verdict("b", is_provisional=True))
     site.expose(make_verdict(*FRAMES[final]), is_again=True)
-    assert [(alert.trouble.subject, alert.resolution) for alert in site.list_alerts()] == [expected]
+    assert [(alert.problem.subject, alert.resolution) for alert in site.list_alerts()] == [expected]
 
 
 def test_provisional_verdicts_start_no_second_alert_in_an_episode(site):
     for _ in range(4):
         site.expose(make_verdict("b", is_provisional=True))
         site.expose(make_verdict("b", "focus"), is_again=True)
-    assert [alert.trouble.severity for alert in site.list_alerts()] == ["serious"]
+    assert [alert.problem.severity for alert in site.list_alerts()] == ["serious"]
 
 
 def test_an_exposure_without_any_result_is_no_bad_image(site):
     failed = {"n_finished": 0, "detectors": {94: DetectorStatus(state="failed", reason="binned")}}
     for _ in range(4):
         site.expose(make_verdict("b", "missing_detectors"), **failed)
-    assert [alert.trouble.key for alert in site.list_alerts()] == ["unreadable_raws"]
+    assert [alert.problem.key for alert in site.list_alerts()] == ["unreadable_raws"]
 
 
 @pytest.mark.parametrize("grade", "gb")
@@ -108,8 +108,8 @@ def test_only_a_newly_dead_amplifier_raises_an_alert_and_only_one(site, grade):
         site.expose(make_verdict(grade, "dead_amps", components=components))
         site.restart()
     (alert,) = site.list_alerts()
-    assert (alert.trouble.components, alert.is_open, count_tried(site)) == (("R22_S11 C00",), True, 1)
-    assert "since 000003: R22_S11 C00." in alert.trouble.text
+    assert (alert.problem.components, alert.is_open, count_tried(site)) == (("R22_S11 C00",), True, 1)
+    assert "since 000003: R22_S11 C00." in alert.problem.text
     for _ in range(3):
         site.expose(make_verdict(grade, "dead_amps", components=known))
     assert [alert.resolution for alert in site.list_alerts()] == ["recovered"]
@@ -125,7 +125,7 @@ def test_an_exposure_in_progress_at_the_end_of_the_night_raises_no_missing_image
     assert site.list_alerts() == []
     site.observe("..")
     site.wait(20)
-    assert [alert.trouble.rule for alert in site.list_alerts()] == ["no_image"]
+    assert [alert.problem.rule for alert in site.list_alerts()] == ["no_image"]
 
 
 @pytest.mark.parametrize("is_by_hand", [False, True], ids=["by an exposure", "by hand"])
@@ -138,7 +138,7 @@ def test_the_time_of_a_pause_does_not_count_when_the_night_resumes(site, is_by_h
     site.wait(4)
     assert site.list_alerts() == []
     site.wait(3)
-    assert [alert.trouble.rule for alert in site.list_alerts()] == ["no_image"]
+    assert [alert.problem.rule for alert in site.list_alerts()] == ["no_image"]
 
 
 @pytest.mark.parametrize("later", [".", "|.", "...", "s", "C", "...F...."])

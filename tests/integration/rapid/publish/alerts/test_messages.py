@@ -9,27 +9,15 @@ from PIL import Image
 
 from payloads.quality.cutouts import draw_cutouts
 from rapid.errors import StoreError
-from rapid.stores.alerts.models import AlertCondition, Resolution, Severity
+from rapid.stores.alerts.models import Resolution, Severity
 from rapid.stores.alerts.silences import SilenceStore
 from rapid.stores.alerts.store import AlertStore
 from rapid.stores.products.store import open_products
-from tests.integration.rapid.publish.alerts.conftest import make_judged_summary, make_verdict
-from tests.integration.rapid.publish.alerts.services import serve_mail
-from tests.integration.rapid.publish.alerts.site import Site
+from tests.support.alerts.messages import BAD, LAST, list_statuses, set_conditions
+from tests.support.alerts.receivers import make_judged_summary, make_verdict
+from tests.support.alerts.services import serve_mail
+from tests.support.alerts.site import Site
 from tests.support.records import make_result
-
-BAD = AlertCondition(
-    key="exposures", rule="bad_exposure", severity="warning", text="Bad: 1.6″ <!here>", exposure_id=2025112000003
-)
-LAST = AlertCondition(key="last", rule="poor_exposures", severity="critical", text="The last one.")
-
-
-def set_conditions(results, *conditions: AlertCondition) -> None:
-    AlertStore(results.engine).reconcile("LSSTCam", conditions, now=datetime.now(UTC))
-
-
-def list_statuses(web) -> list[tuple[int, str]]:
-    return [(document["alert_id"], document["status"]) for document in web.documents]
 
 
 @pytest.fixture

@@ -6,8 +6,8 @@ import pytest
 
 from rapid.errors import ConfigurationError
 from rapid.stores.alerts.night_state import NightState, NightStateChange, NightStateStore
-from tests.integration.rapid.publish.alerts.services import serve_mail, serve_web
-from tests.unit.rapid.reports.test_digest import CLOUDS, expose
+from tests.support.alerts.services import serve_mail, serve_web
+from tests.support.reports.digest import CLOUDS, expose
 
 NIGHT = datetime(2026, 11, 21, 3, tzinfo=UTC)
 SUNRISE = datetime(2026, 11, 21, 9, 38, tzinfo=UTC)

@@ -4,22 +4,16 @@ from datetime import UTC, datetime, timedelta
 
 import pytest
 
-from payloads.verdict.verdict import Cause, Evidence, NotMeasured, Verdict
+from payloads.verdict.verdict import Cause, NotMeasured, Verdict
 from rapid.alerts.exposures import AlertExposure
 from rapid.alerts.monitor import AlertMonitor
-from rapid.cli.status.advice import word_verdict
 from rapid.reports.handover import read_handover, read_unsolved
 from rapid.reports.page import render_handover
 from rapid.stores.alerts.night_state import NightState, NightStateChange
 from rapid.stores.alerts.store import AlertStore
-from tests.integration.rapid.publish.alerts.conftest import CAMERA, START, make_judged_summary
-
-
-def make_defocus(move_um, *further_causes):
-    advice = f"Move the camera hexapod by {move_um:+} µm."
-    offset = Evidence(what="Focus offset", value=-move_um, error=3, unit="µm")
-    cause = Cause(kind="focus", variant="move", text="Defocus", advice=advice, evidence=(offset,))
-    return Verdict(judgement="bad", reason="Defocus.", advice=advice, causes=(cause, *further_causes))
+from tests.support.alerts.orders import make_defocus
+from tests.support.alerts.receivers import CAMERA, START, make_judged_summary
+from tests.support.current_verdicts import word_current_verdict
 
 
 class Watch:
@@ -98,7 +92,7 @@ def test_the_terminal_gives_no_order_that_was_acknowledged(watch, results):
         watch.expose(make_defocus(move_um), focus_z_mm=1.0)
         summary = watch.summaries[-1].model_copy(update={"gathered_at": datetime.now(UTC)})
         results.put_summary(summary)
-        assert words in word_verdict(summary.verdict, summary, results)
+        assert words in word_current_verdict(summary, results)
 
 
 def test_the_terminal_names_a_serious_problem_until_an_exposure_is_good(watch, results):

@@ -8,7 +8,7 @@ from payloads.verdict.header_claims import judge_experiment
 from payloads.verdict.models import Cause, Evidence
 from payloads.verdict.verdict import Judgement, Verdict
 from rapid.stores.results.models import DetectorState, DetectorStatus
-from tests.integration.rapid.publish.alerts.site import Site
+from tests.support.alerts.site import Site
 
 GOOD, BAD = Verdict(judgement=Judgement.GOOD), Verdict(judgement=Judgement.BAD, reason="Defocus.")
 UNGRADED = Verdict(judgement=Judgement.CANNOT_TELL, reason="No pipeline has measured stars.")

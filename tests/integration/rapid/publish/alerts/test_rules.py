@@ -8,14 +8,14 @@ import numpy as np
 import pytest
 
 from rapid.alerts.decide import RuleEngine
-from rapid.alerts.exposures import AlertExposure, RecentExposures
+from rapid.alerts.exposures import AlertExposure, NewestExposures
 from rapid.alerts.past import try_rules
 from rapid.alerts.rules import SystemValue, tolerance_rules
 from rapid.errors import ConfigurationError
 from rapid.outside.telemetry.influx import open_telemetry
 from rapid.stores.alerts.models import Reading
 from rapid.stores.alerts.store import AlertStore
-from tests.integration.rapid.publish.alerts.conftest import CAMERA, EXAMPLE_RULES, START, make_judged_summary
+from tests.support.alerts.receivers import CAMERA, EXAMPLE_RULES, START, make_judged_summary
 from tests.support.telemetry import WIND, write_series
 
 
@@ -25,7 +25,7 @@ def severity_letter(troubles) -> str:
 
 def severity_history(rules, summaries) -> str:
     """Return the first letter of the condition's severity after each summary, or a dot if there is no condition."""
-    engine, recent, letters = RuleEngine(rules), RecentExposures(CAMERA), ""
+    engine, recent, letters = RuleEngine(rules), NewestExposures(CAMERA), ""
     for summary in summaries:
         recent.add(AlertExposure.from_summary(summary), now=summary.gathered_at)
         engine.set_exposures(recent.tonight)
@@ -157,7 +157,7 @@ def test_a_rule_on_one_value_per_minute_fires_and_resolves(read, results, fields
     ],
 )
 def test_an_image_is_late_after_an_exposure_and_a_long_pause(hour, cadence_s, silent_s, facts, is_late):
-    recent, last = RecentExposures(CAMERA), START.replace(hour=hour)
+    recent, last = NewestExposures(CAMERA), START.replace(hour=hour)
     for n, at in enumerate((last - timedelta(seconds=cadence_s), last), 1):
         recent.add(AlertExposure.from_summary(make_judged_summary(n, "g", at=at, **facts)), now=at)
     assert (recent.cadences_since_last_image(last + timedelta(seconds=silent_s)).value >= 2) is is_late

@@ -10,8 +10,8 @@ import threading
 import pytest
 
 from rapid.base.http.http_client import MAX_REDIRECTS, HttpClient
-from rapid.base.http.site_network import CA_VARIABLES, find_proxy
-from tests.integration.rapid.publish.alerts.services import make_certificate, serve_web
+from rapid.base.http.site_network import CA_VARIABLES
+from tests.support.alerts.services import make_certificate, serve_web
 from tests.support.waiting import TIMEOUT_S
 
 LOGIN = "Basic bWU6cC93"
@@ -59,20 +59,12 @@ def test_alerts_go_through_a_socks_proxy(web, send_test, monkeypatch, scheme, re
     assert (status, proxy.logins, len(web.requests)) == (0, [(b"me", b"p/w")], 1), output
 
 
-@pytest.mark.parametrize(
-    ("no_proxy", "is_direct"),
-    [
-        ("*", True),
-        (".EXAMPLE.org", True),
-        ("a, chat.example.org:8065", True),
-        ("ample.org", False),
-        ("example.org:80", False),
-    ],
-)
-def test_no_proxy_names_hosts_and_domains(monkeypatch, no_proxy, is_direct):
-    monkeypatch.setenv("ALL_PROXY", "proxy:3128")
-    monkeypatch.setenv("NO_PROXY", no_proxy)
-    assert find_proxy("https://chat.example.org:8065/hook") == (None if is_direct else "http://proxy:3128")
+def test_a_login_in_netrc_is_not_sent(web, monkeypatch, tmp_path):
+    (tmp_path / "netrc").write_text("default login me password secret\n")
+    monkeypatch.setenv("NETRC", str(tmp_path / "netrc"))
+    HttpClient().post(web.url, b"", {})
+    HttpClient().post(web.url, b"", {"Authorization": "Bearer ours"})
+    assert [request.headers.get("Authorization") for request in web.requests] == [None, "Bearer ours"]
 
 
 @pytest.mark.parametrize(("status", "body"), [(302, b"query"), (303, b""), (307, b"query")])

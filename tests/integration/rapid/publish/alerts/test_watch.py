@@ -12,12 +12,12 @@ import pytest
 from payloads.trend.models import Alarm
 from rapid.base.runtime import progress
 from rapid.base.runtime.tasks import background_tasks
-from rapid.board.control.backup import ControlBackup
-from rapid.board.control.store import AsyncControlStore
-from rapid.board.health import findings
-from rapid.board.next_visit.models import NextVisit
-from rapid.board.requests.reading import read_request
-from rapid.board.requests.store import AsyncRequestQueue
+from rapid.coordination.control.backup import ControlBackup
+from rapid.coordination.control.store import AsyncControlStore
+from rapid.coordination.health import findings
+from rapid.coordination.next_visit.models import NextVisit
+from rapid.coordination.requests.reading import read_request
+from rapid.coordination.requests.store import AsyncRequestQueue
 from rapid.definitions.exposure.arrival_stamp import ArrivalStamp
 from rapid.definitions.exposure.models import ExposureInfo
 from rapid.definitions.pipeline.store import default_pipeline_registry
@@ -44,8 +44,8 @@ from rapid.stores.results.due import DueStore
 from rapid.stores.results.models import DetectorStatus
 from rapid.stores.retention.space import DiskForecast
 from rapid.stores.trends.alarms import AlarmStore
-from tests.integration.rapid.outside.kafka.conftest import Broker
-from tests.integration.rapid.publish.alerts.conftest import CAMERA, EXAMPLE_RULES, make_judged_summary
+from tests.support.alerts.receivers import CAMERA, EXAMPLE_RULES, make_judged_summary
+from tests.support.outside.kafka import Broker
 from tests.support.raws import raw_name
 from tests.support.telemetry import WIND, write_series
 from tests.support.valkey import serve_valkey
@@ -76,8 +76,8 @@ def flush():
 class AlertHarness:
     """A job queue, and the events that a script receives from its stream."""
 
-    def __init__(self, board, results, read) -> None:
-        self.board, self.results, self._read = board, results, read
+    def __init__(self, job_queue, results, read) -> None:
+        self.job_queue, self.results, self._read = job_queue, results, read
         self.store = AlertStore(results.engine)
         self._last, self._heard = "0-0", []
 
@@ -85,7 +85,7 @@ class AlertHarness:
         settings = AlertSettings(self._read(text).alerts, measure_interval_s=0.1, startup_grace_s=0.0, **sources)
         context = LeaderContext(
             CAMERA,
-            self.board,
+            self.job_queue,
             self.results,
             settings=ServiceSettings(alerts=settings, buckets=buckets),
             exposures=arriving or RecentExposures(),
@@ -96,14 +96,14 @@ class AlertHarness:
         summary = make_judged_summary(seq_num, letter, **{"at": datetime.now(UTC)} | changes)
         self.results.put_summary(summary)
         key = BatchKey(exposure_id=summary.exposure, pipeline=summary.pipeline)
-        await self.board.publish(EventKind.SUMMARY_READY, batch=key)
+        await self.job_queue.publish(EventKind.SUMMARY_READY, batch=key)
 
     async def wait_for_alert(self, rule: str, status: str = "trigger"):
         async with asyncio.timeout(TIMEOUT_S):
             while not (
                 news := [data for data in self._heard if (data.get("rule"), data.get("status")) == (rule, status)]
             ):
-                for event in await self.board.events(self._last, timeout_s=1.0):
+                for event in await self.job_queue.events(self._last, timeout_s=1.0):
                     self._last = event.event_id
                     self._heard.append(event.data)
         self._heard.remove(news[0])
@@ -113,10 +113,10 @@ class AlertHarness:
 @pytest.fixture
 async def night(results, read, tmp_path):
     with serve_valkey(tmp_path / "valkey") as server:
-        board = AsyncJobQueue(server.url, CAMERA.name)
-        await board.load()
-        yield AlertHarness(board, results, read)
-        await board.close()
+        job_queue = AsyncJobQueue(server.url, CAMERA.name)
+        await job_queue.load_lua_functions()
+        yield AlertHarness(job_queue, results, read)
+        await job_queue.close()
 
 
 async def test_a_lasting_failure_of_the_alerts_is_a_finding(night, monkeypatch):
@@ -142,18 +142,18 @@ async def test_an_alert_outlives_its_head_and_notifies_again_when_it_gets_worse(
         await night.expose(1, "b")
         first = await night.wait_for_alert("bad_exposure")
     for name in ("ann", "bob"):
-        assert night.store.acknowledge(CAMERA.name, first.id, by=name, now=first.begun_at).seen_by == "ann"
+        assert night.store.acknowledge(CAMERA.name, first.id, by=name, now=first.begun_at).acknowledged_by == "ann"
     await night.expose(2, "u")
     async with night.head():
         await night.wait_for_alert("bad_exposure", "update")
         await night.expose(3, "u")
         worse = await night.wait_for_alert("poor_exposures")
-        assert (worse.id, worse.seen_by, worse.trouble.severity) == (first.id, "", "serious")
+        assert (worse.id, worse.acknowledged_by, worse.problem.severity) == (first.id, "", "serious")
         for seq_num in (4, 5, 6):
             await night.expose(seq_num, "g")
         over = await night.wait_for_alert("poor_exposures", "resolve")
     assert first.id in [alert.id for alert in night.store.of_night(CAMERA, 20251120)]
-    assert night.store.list_firing(CAMERA.name, now=over.over_at) == []
+    assert night.store.list_firing(CAMERA.name, now=over.resolved_at) == []
 
 
 async def test_a_new_head_finds_the_newest_exposure_after_the_numbers_have_started_again(night):
@@ -165,7 +165,25 @@ async def test_a_new_head_finds_the_newest_exposure_after_the_numbers_have_start
     assert [shown.id for shown in night.store.list_firing(CAMERA.name, now=alert.begun_at)] == [alert.id]
 
 
-async def test_old_exposures_and_foreign_files_notify_nobody(night):
+@pytest.mark.parametrize("is_found_by_worker", [False, True])
+async def test_new_files_that_are_all_skipped_raise_an_alert_until_an_exposure_is_measured(night, is_found_by_worker):
+    async with night.head():
+        await night.job_queue.connection.run(set_policy("allkeys-lru"))
+        await night.wait_for_alert("board_evicts_keys")  # The head now follows the events.
+        for seq_num in range(1, 4):
+            if is_found_by_worker:
+                batch = BatchKey(exposure_id=2025112000010 + seq_num, pipeline="quicklook")
+                data = {"code": "raw_unlike_camera", "message": "it is another"}
+                await night.job_queue.publish(EventKind.JOB_FAILED, batch=batch, data=data)
+            else:
+                data = {"code": "raw_wrong_camera", "reason": "it is another"}
+                await night.job_queue.publish(EventKind.RAW_QUARANTINED, data=data)
+        assert "all are skipped: it is another." in (await night.wait_for_alert("skipped_files")).problem.text
+        await night.expose(1, "g")
+        await night.wait_for_alert("skipped_files", "resolve")
+
+
+async def test_old_exposures_and_old_foreign_files_notify_nobody(night, tmp_path):
     now = datetime.now(UTC)
     AlarmStore(night.results.engine).reconcile(
         0, [make_alarm(now)], window_first_day=0, outliers_from=0, first_unsearched_day=None
@@ -173,14 +191,17 @@ async def test_old_exposures_and_foreign_files_notify_nobody(night):
     async with night.head(
         "alerts: [{name: unreadable_raws, for_s: 0}]", max_exposure_age_s=3600, worker_start_timeout_s=600
     ):
+        (old_file := tmp_path / "other.fits").touch()
+        os.utime(old_file, (0, 0))
         for _ in range(5):
-            await night.board.publish(EventKind.RAW_QUARANTINED, data={"code": "raw_wrong_camera", "reason": "other"})
+            data = {"code": "raw_wrong_camera", "reason": "other", "uri": str(old_file)}
+            await night.job_queue.publish(EventKind.RAW_QUARANTINED, data=data)
         await night.expose(1, "b", at=now - timedelta(hours=2), gathered_at=now)
-        assert (await night.wait_for_alert("bad_exposure")).trouble.severity == "none"
+        assert (await night.wait_for_alert("bad_exposure")).problem.severity == "none"
         assert night.store.list_firing(CAMERA.name, now=now) == []
         await night.expose(2, "b")
         present = await night.wait_for_alert("bad_exposure")
-    assert (present.trouble.severity, present.trouble.exposures) == ("warning", (2025112000002,))
+    assert (present.problem.severity, present.problem.exposures) == ("warning", (2025112000002,))
 
 
 async def test_an_announced_exposure_without_raws_raises_one_alert_until_a_raw_arrives(night, monkeypatch, tmp_path):
@@ -192,7 +213,7 @@ async def test_an_announced_exposure_without_raws_raises_one_alert_until_a_raw_a
     for announced in (exposure_id, 2025112000007):  # the second is of an old night
         arriving.get(announced).read_out_names = frozenset({"R22_S11"})
     async with night.head(arriving=arriving, missing_after_s=0.0):
-        assert "arrived: 000007." in (await night.wait_for_alert("missing_exposure")).trouble.text
+        assert "arrived: 000007." in (await night.wait_for_alert("missing_exposure")).problem.text
         arriving.get(exposure_id).quarantine_reasons[94] = "truncated"
         await night.wait_for_alert("missing_exposure", "resolve")
 
@@ -206,7 +227,7 @@ async def test_a_kind_of_ccd_that_never_arrives_raises_an_alert_until_it_does(ni
         exposure.uris = {(detector, False): "raw" for detector in ([94] if has_sensor_list else science)}
         exposure.read_out_names = frozenset({"R22_S11", "R00_SW0"}) if has_sensor_list else None
     async with night.head(arriving=arriving, missing_after_s=0.0):
-        text = (await night.wait_for_alert("absent_detectors")).trouble.text
+        text = (await night.wait_for_alert("absent_detectors")).problem.text
         assert text.startswith("No raws of the wavefront sensors arrive. The camera probably writes them to a bucket")
         exposure.uris[191, False] = "raw"
         await night.wait_for_alert("absent_detectors", "resolve")
@@ -261,13 +282,13 @@ async def test_files_of_a_guide_camera_do_not_hide_that_the_camera_has_stopped(n
     guide_frame = BatchKey(exposure_id=2025112000003, pipeline="quicklook")
     async with night.head():
         alert = await night.wait_for_alert("no_image")
-        await night.board.publish(EventKind.RAW_QUARANTINED, data={"code": "raw_wrong_camera", "reason": "other"})
-        await night.board.publish(EventKind.JOB_FAILED, batch=guide_frame, data={"code": "raw_unlike_camera"})
+        await night.job_queue.publish(EventKind.RAW_QUARANTINED, data={"code": "raw_wrong_camera", "reason": "other"})
+        await night.job_queue.publish(EventKind.JOB_FAILED, batch=guide_frame, data={"code": "raw_unlike_camera"})
         await night.expose(3, "?", n_finished=0, detectors={94: DetectorStatus(state="failed", reason="too small")})
         # An alert that the periodic measurement raises shows that the time without images was measured again.
-        await night.board.connection.run(set_policy("allkeys-lru"))
+        await night.job_queue.connection.run(set_policy("allkeys-lru"))
         await night.wait_for_alert("board_evicts_keys")
-        await night.board.connection.run(set_policy("noeviction"))
+        await night.job_queue.connection.run(set_policy("noeviction"))
         await night.wait_for_alert("board_evicts_keys", "resolve")
         assert night.store.get(CAMERA.name, alert.id).is_open
         await night.expose(4, "g")
@@ -279,14 +300,14 @@ async def test_wind_starts_one_analysis_and_an_outage_of_the_archive_does_not_en
     write_series(influx, WIND, datetime.now(UTC), [-2, -1], speed=[13.0, 15.0])
     async with night.head(rules, telemetry={"url": influx.url}):
         alert = await night.wait_for_alert("wind")
-    assert alert.trouble.text == "Wind: mean speed is 14."
+    assert alert.problem.text == "Wind: mean speed is 14."
     async with night.head(rules, telemetry={"url": influx.url, "database": "gone"}):
-        assert "database not found" in (await night.wait_for_alert("rules_without_data")).trouble.text
+        assert "database not found" in (await night.wait_for_alert("rules_without_data")).problem.text
     assert night.store.get(CAMERA.name, alert.id).is_open
     async with night.head(rules, telemetry={"url": influx.url}):
         write_series(influx, WIND, datetime.now(UTC), [0], speed=1.0)
         assert (await night.wait_for_alert("wind", "resolve")).id == alert.id
-    inbox = AsyncRequestQueue(night.board.connection, CAMERA.name)
+    inbox = AsyncRequestQueue(night.job_queue.connection, CAMERA.name)
     await inbox.open_inbox()
     (post,) = await inbox.next_posts()
     spec = read_request(post.fields["request"])
@@ -304,21 +325,21 @@ async def test_messages_of_a_topic_start_and_end_alerts(night):
     broker.put("states", b"not JSON", [], *states)
     broker.put("quakes", {"magnitude": 5})
     async with night.head(rules, kafka=broker.config()):
-        assert (await night.wait_for_alert("fault", "resolve")).trouble.text == "Fault: state.name is FAULT 2."
+        assert (await night.wait_for_alert("fault", "resolve")).problem.text == "Fault: state.name is FAULT 2."
         quake = await night.wait_for_alert("quake", "resolve")
     assert quake.request_id is not None
-    assert quake.id not in [alert.id for alert in night.store.list_firing(CAMERA.name, now=quake.over_at)]
+    assert quake.id not in [alert.id for alert in night.store.list_firing(CAMERA.name, now=quake.resolved_at)]
 
 
 async def test_a_summary_that_no_gather_takes_raises_an_alert(night):
     def ask(*words):
         yield Command(words)
 
-    gathers = f"{night.board.prefix}gathers"
-    await night.board.connection.run(ask("ZADD", gathers, 1, "prompt.2025112000001.quicklook"))
+    gathers = f"{night.job_queue.prefix}gathers"
+    await night.job_queue.connection.run(ask("ZADD", gathers, 1, "prompt.2025112000001.quicklook"))
     async with night.head("alerts: [{name: no_gather, for_s: 0}]"):
-        assert "Restart the gather" in (await night.wait_for_alert("no_gather")).trouble.text
-        await night.board.connection.run(ask("DEL", gathers))
+        assert "Restart the gather" in (await night.wait_for_alert("no_gather")).problem.text
+        await night.job_queue.connection.run(ask("DEL", gathers))
         await night.wait_for_alert("no_gather", "resolve")
 
 
@@ -336,10 +357,10 @@ async def test_a_store_that_will_be_full_in_a_week_raises_an_alert(night, monkey
         forecasts[0] = DiskForecast("the products", 7 * 10**9, 10**9, None, "products_limit_gb")
         await night.wait_for_alert("low_space", "resolve")
 
-        memory = await night.board.connection.run(read_memory())
-        await night.board.connection.run(limit_memory(round(memory.used_bytes / 0.85)))
+        memory = await night.job_queue.connection.run(read_memory())
+        await night.job_queue.connection.run(limit_memory(round(memory.used_bytes / 0.85)))
         assert "Raise its maxmemory" in (await night.wait_for_alert("low_space")).problem.text
-        await night.board.connection.run(limit_memory(0))
+        await night.job_queue.connection.run(limit_memory(0))
         await night.wait_for_alert("low_space", "resolve")
 
 
@@ -357,30 +378,32 @@ async def test_faults_of_the_system_itself_raise_alerts(night, tmp_path):
     async with night.head(rules, folders=[tmp_path, tmp_path / "valkey"]):
         await night.wait_for_alert("no_worker")
         await night.wait_for_alert("no_image")
-        assert (await night.wait_for_alert("full_disk")).trouble.subject == str(tmp_path)
+        assert (await night.wait_for_alert("full_disk")).problem.subject == str(tmp_path)
         for _ in range(5):
-            await night.board.publish(EventKind.RAW_QUARANTINED, data={"reason": "not FITS"})
-        assert "5 files cannot be read (not FITS)" in (await night.wait_for_alert("unreadable_raws")).trouble.text
+            await night.job_queue.publish(EventKind.RAW_QUARANTINED, data={"reason": "not FITS"})
+        assert "5 files cannot be read (not FITS)" in (await night.wait_for_alert("unreadable_raws")).problem.text
         await night.wait_for_alert("no_image", "resolve")
-        await night.board.publish(EventKind.JOB_FINISHED, batch=BatchKey(exposure_id=2025112000003, pipeline="bias"))
+        await night.job_queue.publish(
+            EventKind.JOB_FINISHED, batch=BatchKey(exposure_id=2025112000003, pipeline="bias")
+        )
         await night.wait_for_alert("unreadable_raws", "resolve")
         for policy, status in (("allkeys-lru", "trigger"), ("noeviction", "resolve")):
-            await night.board.connection.run(set_policy(policy))
+            await night.job_queue.connection.run(set_policy(policy))
             await night.wait_for_alert("board_evicts_keys", status)
 
 
 async def test_a_loss_of_the_data_in_redis_is_reported_for_a_while(night):
-    control = AsyncControlStore(night.board.connection, CAMERA, default_pipeline_registry())
+    control = AsyncControlStore(night.job_queue.connection, CAMERA, default_pipeline_registry())
     backup = ControlBackup(control, ControlLog(night.results.engine))
     await control.change({"visit_mode": "alternating"}, by="ann", door="cli")
     await backup.restore()
-    assert await night.board.execute(read_data_loss) is None
+    assert await night.job_queue.execute(read_data_loss) is None
 
-    await night.board.connection.run(flush())
+    await night.job_queue.connection.run(flush())
     await backup.restore()
     async with night.head():
         assert "has lost its data" in (await night.wait_for_alert("board_lost_data")).problem.text
-        await night.board.connection.run(expire(f"{night.board.prefix}data_lost"))
+        await night.job_queue.connection.run(expire(f"{night.job_queue.prefix}data_lost"))
         await night.wait_for_alert("board_lost_data", "resolve")
 
 
@@ -399,7 +422,7 @@ async def test_the_alarms_of_a_day_are_one_alert_until_they_are_acknowledged(nig
     alarms = [alarm, alarm.model_copy(update={"amp": "C01", "significance": 20})]
     raised = store.reconcile(0, alarms, window_first_day=0, outliers_from=0, first_unsearched_day=None)
     async with night.head():
-        text = (await night.wait_for_alert("trend_alarms")).trouble.text
+        text = (await night.wait_for_alert("trend_alarms")).problem.text
         assert "(alarms: 2)" in text
         assert "R22_S11/C01" in text
         for alarm in raised:

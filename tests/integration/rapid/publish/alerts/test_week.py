@@ -6,9 +6,9 @@ The verdicts are generated, not measured from pixels. The rules, the stores, the
 import random
 from datetime import timedelta
 
-from tests.integration.rapid.publish.alerts.conftest import START, make_verdict
-from tests.integration.rapid.publish.alerts.services import PagerDuty, serve_web
-from tests.integration.rapid.publish.alerts.site import FRAMES, Site
+from tests.support.alerts.receivers import START, make_verdict
+from tests.support.alerts.services import PagerDuty, serve_web
+from tests.support.alerts.site import FRAMES, Site
 
 KNOWN_DEAD, NEWLY_DEAD = "R22_S11 C07", "R22_S11 C00"
 
@@ -94,7 +94,7 @@ def test_five_faults_give_five_alerts(results, read, start_publisher):
         site.set_night("ended")
         site.wait(30)
 
-    assert [(alert.trouble.key.partition(": 2025")[0], alert.is_open) for alert in site.list_alerts()] == [
+    assert [(alert.problem.key.partition(": 2025")[0], alert.is_open) for alert in site.list_alerts()] == [
         ("exposures: transparency", False),
         ("exposures: image_quality", False),
         ("dead_amplifier", False),

@@ -1,7 +1,6 @@
 """Line protocol, against a real InfluxDB and against a server that refuses."""
 
 import math
-from datetime import UTC, datetime
 
 import pytest
 from hypothesis import given
@@ -11,30 +10,9 @@ from rapid.publish.messages import OutboxMessage
 from rapid.publish.metric_stores.destination import MetricDestination
 from rapid.publish.metric_stores.documents import make_documents
 from rapid.publish.metric_stores.influx import InfluxConfig, InfluxSink, to_line
-from rapid.publish.metric_stores.models import MetricDocument
 from rapid.publish.metric_stores.sasquatch import SasquatchConfig, SasquatchSink
+from tests.support.publish.influx import make_document
 from tests.support.records import make_result, make_summary
-
-WHEN = datetime(2026, 11, 21, 3, 0, tzinfo=UTC)
-
-
-def make_document(**changes) -> MetricDocument:
-    fields = {
-        "level": "detector",
-        "camera": "LSSTCam",
-        "run": "prompt",
-        "exposure": 2026112000012,
-        "day_obs": 20261120,
-        "seq_num": 12,
-        "pipeline": "quicklook",
-        "image_type": "science",
-        "physical_filter": "r_57",
-        "detector": 94,
-        "detector_name": "R22_S11",
-        "time": WHEN,
-        "values": {"psf_fwhm_arcsec": 0.8},
-    }
-    return MetricDocument.model_validate({**fields, **changes})
 
 
 def test_a_line_follows_the_line_protocol():

@@ -12,7 +12,7 @@ from rapid.publish.messages import DeferredError, OutboxMessage
 from rapid.publish.metric_stores.destination import MetricDestination
 from rapid.publish.metric_stores.sasquatch import SasquatchConfig, SasquatchSink, avro_name
 from rapid.publish.metric_stores.verify_job import to_verify_job, to_verify_text
-from tests.integration.rapid.publish.metric_stores.test_influx import make_document
+from tests.support.publish.influx import make_document
 from tests.support.records import make_result, make_summary
 
 

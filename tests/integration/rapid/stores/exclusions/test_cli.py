@@ -28,15 +28,15 @@ def server(tmp_path_factory):
 
 
 @pytest.fixture
-def board(server):
+def job_queue(server):
     flush(server)
-    with JobQueue(server.url, "LSSTCam") as board:
-        board.load()
-        yield board
+    with JobQueue(server.url, "LSSTCam") as job_queue:
+        job_queue.load_lua_functions()
+        yield job_queue
 
 
 @pytest.fixture
-def rapid(server, board, tmp_path):
+def rapid(server, job_queue, tmp_path):
     open_results(str(tmp_path / "results.sqlite")).close()  # an installation has one
 
     def run(*arguments_or_message, redis=server.url):
@@ -77,18 +77,18 @@ def test_a_raft_is_excluded_as_a_whole(rapid):
     assert listed(rapid, "--at", "2026-11-30") == []
 
 
-def test_without_a_time_it_applies_from_the_next_exposure(rapid, board):
+def test_without_a_time_it_applies_from_the_next_exposure(rapid, job_queue):
     key = BatchKey(exposure_id=2026112000001, pipeline="quicklook")
-    board.post(BatchSpec(key=key, camera="LSSTCam", image_type="science", expected={94}, info={"begin": BEGIN}))
+    job_queue.post(BatchSpec(key=key, camera="LSSTCam", image_type="science", expected={94}, info={"begin": BEGIN}))
     (created,) = json.loads(rapid("exclude", "add", "94", "--reason", "noisy", "--json"))
     begin = datetime.fromisoformat(created["valid_from"])
     assert 0 < (begin - BEGIN_UTC).total_seconds() < 1
 
 
-def test_displays_are_notified(rapid, board):
-    last = board.last_event_id()
+def test_displays_are_notified(rapid, job_queue):
+    last = job_queue.last_event_id()
     rapid("exclude", "add", "R22_S11", "--reason", "noisy")
-    (event,) = board.events(last, timeout_s=TIMEOUT_S)
+    (event,) = job_queue.events(last, timeout_s=TIMEOUT_S)
     assert (event.kind, event.data) == (EventKind.EXCLUSION_CHANGED, {"what": "excluded", "names": ["R22_S11"]})
 
 
@@ -114,8 +114,8 @@ def test_an_error_is_reported_in_one_line_and_changes_nothing(rapid, arguments_o
     assert listed(rapid, "--all") == before
 
 
-def test_status_says_how_many_rows_were_measured_and_names_ccds_with_one_reason_together(rapid, board):
-    board.post(
+def test_status_says_how_many_rows_were_measured_and_names_ccds_with_one_reason_together(rapid, job_queue):
+    job_queue.post(
         BatchSpec(
             key=BatchKey(exposure_id=2026112000001, pipeline="quicklook"),
             camera="LSSTCam",
@@ -131,9 +131,9 @@ def test_status_says_how_many_rows_were_measured_and_names_ccds_with_one_reason_
     assert "excluded R22_S10 R22_S11: no power" in text
 
 
-def test_status_names_what_is_excluded_in_the_newest_exposure(rapid, board):
+def test_status_names_what_is_excluded_in_the_newest_exposure(rapid, job_queue):
     for seq_num, excluded in ((1, {0: "old"}), (2, {94: "noisy (ann)"})):
-        board.post(
+        job_queue.post(
             BatchSpec(
                 key=BatchKey(exposure_id=2026112000000 + seq_num, pipeline="quicklook"),
                 camera="LSSTCam",
@@ -156,9 +156,9 @@ def test_status_names_what_is_excluded_in_the_newest_exposure(rapid, board):
     assert newest["excluded"] == {"94": "noisy (ann)"}
 
 
-def test_an_old_exposure_that_is_processed_again_is_not_the_newest(rapid, board):
+def test_an_old_exposure_that_is_processed_again_is_not_the_newest(rapid, job_queue):
     for run, seq_num, begin in (("prompt", 2, BEGIN), ("newpsf", 1, "2026-11-20T20:00:37")):
-        board.post(
+        job_queue.post(
             BatchSpec(
                 key=BatchKey(run=run, exposure_id=2026112000000 + seq_num, pipeline="quicklook"),
                 camera="LSSTCam",

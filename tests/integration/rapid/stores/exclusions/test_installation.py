@@ -13,7 +13,7 @@ from rapid.stores.exclusions.store import ExclusionStore
 from rapid.stores.results.models import DetectorState
 from replay.simulated.night import NightSimulator, directory_sink
 from tests.support.night import adopt_small_camera, make_plan
-from tests.system.rapid.conftest import Roles
+from tests.support.system.roles import Roles
 
 LONG_AGO = datetime(2026, 1, 1, tzinfo=UTC)
 NOW = datetime(2030, 1, 1, tzinfo=UTC)
@@ -68,7 +68,7 @@ def test_excluded_detectors_and_amps_are_never_reported_as_missing(roles, night,
     assert results[91].amps["C10"]["read_noise_electron"] is None
     assert results[91].amps["C11"]["read_noise_electron"] > 0
     assert "excluded_amps" not in results[92].provenance.applied
-    assert roles.board.status().dead_letters == 0
+    assert roles.job_queue.status().dead_letters == 0
 
     # Include it again from the next exposure on, as the command and the display do, also in a replayed night.
     begin = summary.metadata.begin
@@ -90,5 +90,5 @@ def test_excluded_detectors_and_amps_are_never_reported_as_missing(roles, night,
         (e, r.detector): r.finished_at for e in (first_exposure, two) for r in roles.results.results(e)
     } == finished_at
     assert [s.version for s in roles.results.summary_versions("SmallCam9", first_exposure)] == versions
-    posted = {e.exposure_id for e in roles.board.events("0") if e.kind is EventKind.EXPOSURE_POSTED}
+    posted = {e.exposure_id for e in roles.job_queue.events("0") if e.kind is EventKind.EXPOSURE_POSTED}
     assert posted == {three}

@@ -1,36 +1,17 @@
 """Authentication and authorization of changes over HTTP."""
 
-from typing import Annotated, Any
+from typing import Any
 
 import httpx
 import pytest
-from fastapi import Body, Depends, FastAPI, Request
-from fastapi.responses import JSONResponse
+from fastapi import FastAPI
 
-from rapid.base.http.access import Access, AccessSettings, Principal
-from rapid.base.http.body_limit import BodySizeLimit
-from rapid.base.http.error_responses import get_http_status, make_error_body
-from rapid.errors import ConfigurationError, RapidError
+from rapid.base.http.access import Access, AccessSettings
+from rapid.errors import ConfigurationError
+from tests.support.base.access import make_app
 
 TOKEN = "a-long-enough-token"
 PROXY_SETTINGS = {"proxy_header": "X-Forwarded-User", "trusted_proxies": "10.0.3.7, fd00::/8"}
-
-
-def make_app(*, max_bytes: int = 1000, **settings: Any) -> FastAPI:
-    access = Access(AccessSettings(**settings))
-    app = FastAPI()
-    app.add_middleware(BodySizeLimit, max_bytes=max_bytes)
-
-    @app.post("/change")
-    def change(principal: Annotated[Principal, Depends(access.may_change)], body: Annotated[Any, Body()] = None) -> Any:
-        return {"who": principal.name, "how": principal.method}
-
-    @app.exception_handler(RapidError)
-    async def refused(_: Request, error: RapidError) -> JSONResponse:
-        return JSONResponse(make_error_body(error.code, error.message), status_code=get_http_status(error))
-
-    app.include_router(access.routes())
-    return app
 
 
 async def send_request(

@@ -7,8 +7,8 @@ import pytest
 
 from rapid.base.http.http_server import HttpServer
 from rapid.job_queue.valkey import free_port
+from tests.support.base.access import make_app
 from tests.support.waiting import TIMEOUT_S
-from tests.unit.rapid.base.http.test_access import make_app
 
 FORWARDED_HEADERS = {"X-Forwarded-User": "ann", "X-Forwarded-For": "10.0.3.7"}
 

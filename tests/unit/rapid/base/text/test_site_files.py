@@ -4,7 +4,8 @@ import pytest
 from pydantic import TypeAdapter, ValidationError
 from structlog.testing import capture_logs
 
-from rapid.base.text.site_files import list_yaml_files, read_json, read_table, read_word_list, read_yaml
+from rapid.base.text.site_files import list_yaml_files, read_json, read_word_list, read_yaml
+from rapid.base.text.site_tables import read_table
 from rapid.definitions.exposure.site_fields import CameraName
 from rapid.errors import ConfigurationError
 
@@ -188,3 +189,20 @@ def test_a_forgotten_limit_does_not_turn_a_check_off(tmp_path):
     (path := tmp_path / "limits.yaml").write_text("- limit: null\n- limit:\n")
     with pytest.raises(ConfigurationError, match="line 2: limit has no value; write a number, or null"):
         read_yaml(path)
+
+
+@pytest.mark.parametrize(
+    ("rows", "names", "strays"),
+    [
+        ('1,",x\n2,b,x\n3,c,x\n', ['"', "b", "c"], [2]),
+        ('1,",x\n2,",x\n3,c,x\n', ['"', '"', "c"], [2, 3]),
+        ('1,a,x\n2,","\n3,c,x\n', ["a", '"', "c"], [3]),
+        ('1,a,x\n2,b,x\n3,"c,x', ["a", "b", '"c'], [4]),
+        ('1,"a\nb",x\n2,"b, c",x\n3,12" scope,x\n', ["a\nb", "b, c", '12" scope'], []),
+    ],
+)
+def test_a_stray_quotation_mark_swallows_no_other_cell(tmp_path, rows, names, strays):
+    (path := tmp_path / "table.csv").write_text(f"id,name,note\n{rows}")
+    table = read_table(path, columns=("id", "name"))
+    assert [row["name"] for row in table] == names
+    assert [row.line for row in table if row.has_stray_quote] == strays

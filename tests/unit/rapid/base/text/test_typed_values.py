@@ -7,7 +7,8 @@ import pytest
 
 from payloads.verdict.requirements import Requirements
 from rapid.alerts.rules import AlertRule
-from rapid.base.text.site_files import read_table, read_yaml
+from rapid.base.text.site_files import read_yaml
+from rapid.base.text.site_tables import read_table
 from rapid.config import load_settings
 from rapid.definitions.camera.definition import CameraDefinition
 from rapid.definitions.camera.store import load_camera

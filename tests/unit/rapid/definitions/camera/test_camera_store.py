@@ -18,6 +18,7 @@ from rapid.definitions.camera.store import (
     load_camera,
     portable_definition,
 )
+from rapid.definitions.patterns.pattern import parse_pattern
 from rapid.errors import ConfigurationError, NotFoundError
 from rapid.system.camera import load_and_register_camera
 
@@ -190,6 +191,17 @@ def test_a_wrong_definition_names_the_field(tmp_path, changes, drop, message):
 def test_a_packaged_table_means_the_same_as_that_of_a_site(table, kind):
     path = PACKAGED / f"lsstcam_{table}.csv"
     assert _read_packaged_rows(path, kind, field=table) == _read_rows(path, kind, field=table)
+
+
+def test_names_need_no_raft_and_overlapping_ccds_are_refused(tmp_path):
+    rows = [row | {"name": f"ccd{row['id']}"} for row in yaml.safe_load(EXAMPLE.read_text())["detectors"]]
+    camera = load_camera(_write_camera_yaml(tmp_path, {"detectors": rows}))
+    assert parse_pattern(rows[1]["name"]).detectors(camera, 0, {}) == {rows[1]["id"]}
+
+    (tmp_path / "near").mkdir()
+    near = [row | {"x_mm": row["x_mm"] / 2, "y_mm": row["y_mm"] / 2} for row in rows]
+    with pytest.raises(ConfigurationError, match=r"ccd\d+ and ccd\d+ overlap"):
+        load_camera(_write_camera_yaml(tmp_path / "near", {"detectors": near}))
 
 
 def test_a_misspelled_amp_row_is_refused_and_extra_rows_are_accepted(tmp_path):

@@ -12,7 +12,7 @@ from astropy.time import Time
 from rapid.cli.camera.new import infer_camera
 from rapid.cli.up.camera import find_folder_camera
 from rapid.definitions.camera.store import load_camera, load_guesses
-from rapid.errors import NotFoundError
+from rapid.errors import ConfigurationError, NotFoundError
 from tests.support.raws import make_raw, raw_name
 
 HEADER = {"INSTRUME": "Small", "IMAGETYP": "LIGHT", "EXPTIME": 10.0, "DATE-OBS": "2025-06-02T03:08:23", "RA": 240.55}
@@ -155,3 +155,10 @@ def test_raws_without_a_date_have_a_camera_but_an_empty_folder_has_none(tmp_path
         infer_camera([tmp_path], tmp_path / "cameras")
     write_raw(tmp_path / "night/a.fits", **{"DATE-OBS": None})
     assert load_camera(find_folder_camera(tmp_path / "night", tmp_path / "data")).name == "Small"
+
+
+def test_a_folder_with_only_unsupported_images_is_refused_with_the_cause(tmp_path):
+    for number in range(3):
+        (tmp_path / f"IMG_{number}.CR2").touch()
+    with pytest.raises(ConfigurationError, match=r"3 images, but no raw: files that end in \.cr2 are not read"):
+        find_folder_camera(tmp_path, tmp_path / "data")

@@ -8,7 +8,7 @@ from astropy.io import fits
 from typer.testing import CliRunner
 
 from rapid.cli import app
-from tests.unit.rapid.definitions.camera.test_presets import BEGIN, SKY_E, make_pixels
+from tests.support.definitions.presets import BEGIN, SKY_E, make_pixels
 
 DATA_SECTION = "[1:128,1:128]"
 

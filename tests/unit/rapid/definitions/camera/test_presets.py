@@ -22,22 +22,9 @@ from typer.testing import CliRunner
 
 from rapid.cli import app
 from rapid.cli.camera.new import camera_from_preset, write_new_camera
-from rapid.definitions.camera.sections import parse_section
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.exposure.reader import read_info
-
-SKY_E = 600.0
-BEGIN = "2026-11-20T03:10:20"
-
-
-def make_pixels(shape, gains, *, bias_adu=1000.0, dtype=np.uint16):
-    """Return counts with sky in some sections, each with its gain."""
-    rng = np.random.default_rng(1)
-    counts = rng.normal(bias_adu, 2.0, shape)
-    for section, gain in gains.items():
-        x1, x2, y1, y2 = parse_section(section)
-        counts[y1 - 1 : y2, x1 - 1 : x2] += rng.poisson(SKY_E, (y2 - y1 + 1, x2 - x1 + 1)) / gain
-    return np.rint(counts).astype(dtype)
+from tests.support.definitions.presets import BEGIN, SKY_E, make_pixels
 
 
 def make_amp(**keys):

@@ -15,8 +15,8 @@ from rapid.definitions.exposure.reader import read_info, read_parts
 from rapid.errors import CorruptRawError, UnlikeCameraError
 from rapid.outside.arrival.directory import DirectorySource
 from rapid.outside.arrival.source import read_raw
+from tests.support.definitions.mosaics import write_mosaic
 from tests.support.waiting import TIMEOUT_S
-from tests.unit.rapid.definitions.exposure.mosaics import write_mosaic
 
 LEVELS = {"S29": 100, "N4": 300, "N5": 500}
 
@@ -54,7 +54,7 @@ def test_every_detector_arrives_as_a_raw_of_its_own(mosaic):
 
 def test_a_new_camera_is_inferred_from_a_mosaic(mosaic):
     _, camera = mosaic
-    assert [arrival.name for arrival in camera.detectors] == ["CCD_S29", "CCD_N4", "CCD_N5"]
+    assert [arrival.name for arrival in camera.detectors] == ["S29", "N4", "N5"]
     assert [arrival.x_mm for arrival in camera.detectors] == pytest.approx([-2.1, 0.0, 2.1])
     assert {amp.name: amp.trimmed.x0 for amp in camera.detectors[0].amps} == {"B": 0, "A": 64}
     assert (camera.pixel_scale_arcsec, camera.detectors[0].amps[0].gain) == (pytest.approx(0.27), 4.0)

@@ -14,7 +14,7 @@ from rapid.definitions.exposure.fits_header import scan
 from rapid.definitions.exposure.reader import read_info
 from rapid.errors import CorruptRawError, EmptyRawError, NotFitsError, RapidError, RawError, TruncatedRawError
 from tests.support import paths
-from tests.unit.rapid.definitions.exposure.raw_headers import BLOCK, header_bytes, lsstcam_header, raw_bytes
+from tests.support.definitions.raw_headers import BLOCK, header_bytes, lsstcam_header, raw_bytes
 
 SHARED_DATA = paths.SHARED / "data"
 RAWS = ["3018092000065-det000.fits", "3019031900001-R10-S02-det029.fits", "7024032100720-R22-S11-det094.fits.fz",

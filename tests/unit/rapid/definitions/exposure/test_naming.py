@@ -83,11 +83,11 @@ def test_expected_sensors_may_be_a_list_or_a_mapping(sensors):
 
 
 def test_expected_sensors_may_have_any_name_that_a_definition_allows():
-    assert parse_expected_sensors({"expectedSensors": ["CCD_S1", "R10_S012"]}) == {"CCD_S1", "R10_S012"}
+    assert parse_expected_sensors({"expectedSensors": ["CCD_S1", "R10_S012", "S1"]}) == {"CCD_S1", "R10_S012", "S1"}
 
 
 @pytest.mark.parametrize(
-    "document", [{}, [], None, {"expectedSensors": 9}, {"expectedSensors": [1]}, {"expectedSensors": ["x"]}]
+    "document", [{}, [], None, {"expectedSensors": 9}, {"expectedSensors": [1]}, {"expectedSensors": ["x?"]}]
 )
 def test_an_unreadable_list_of_sensors_is_refused(document):
     with pytest.raises(ValueError, match="expectedSensors"):

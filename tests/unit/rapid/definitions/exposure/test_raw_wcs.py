@@ -8,7 +8,7 @@ from astropy.coordinates import SkyCoord
 from astropy.io import fits
 from astropy.wcs import WCS
 
-from payloads.astrometry.matching import Pointing, pixels_to_field_angle
+from payloads.astrometry.projections import Pointing, pixels_to_field_angle
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.exposure.header_values import HeaderValues
 from rapid.definitions.exposure.raw_wcs import angle_from_wcs, read_wcs

@@ -7,7 +7,7 @@ from rapid.definitions.exposure.models import ImageType
 from rapid.definitions.exposure.reader import read_info
 from rapid.errors import CorruptRawError, TruncatedRawError, WrongCameraError
 from tests.support import paths
-from tests.unit.rapid.definitions.exposure.raw_headers import BLOCK, header_bytes, lsstcam_header, raw_bytes
+from tests.support.definitions.raw_headers import BLOCK, header_bytes, lsstcam_header, raw_bytes
 
 SHARED_DATA = paths.SHARED / "data"
 

@@ -12,7 +12,7 @@ from rapid.definitions.exposure.models import ImageType
 from rapid.definitions.exposure.naming import parse_raw_name
 from rapid.definitions.exposure.translate import translate
 from rapid.errors import HeaderError, WrongCameraError
-from tests.unit.rapid.definitions.exposure.raw_headers import lsstcam_header
+from tests.support.definitions.raw_headers import lsstcam_header
 
 
 def parse_time(text: str) -> datetime:

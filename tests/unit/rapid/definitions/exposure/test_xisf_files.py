@@ -1,7 +1,5 @@
 """An XISF file gives the pixels and keywords that its specification says, or is refused with the reason."""
 
-import base64
-import hashlib
 import io
 import zlib
 
@@ -10,66 +8,25 @@ import pytest
 from astropy.io import fits
 from xisf import XISF
 
-from rapid.definitions.exposure.compressed_files import XISF_SIGNATURE
 from rapid.definitions.exposure.fits_header import scan
-from rapid.definitions.exposure.xisf_files import xisf_to_fits
+from rapid.definitions.exposure.xisf_files import XisfAsFits
 from rapid.errors import CorruptRawError, NotFitsError, TruncatedRawError
+from tests.support.definitions.xisf_files import (
+    DATA,
+    FORMS,
+    PACKED,
+    PIXELS,
+    floats,
+    make_keyword,
+    make_property,
+    make_xisf,
+)
 
-PIXELS = np.random.default_rng(0).poisson(900, (20, 30)).astype("<u2")
-DATA = PIXELS.tobytes()
 RGB = np.stack([PIXELS // 2, PIXELS, PIXELS // 3]).astype("<u2")
-POSITION = 8192
-
-
-def make_xisf(data: bytes = DATA, children: str = "", *, shared: str = "", **attributes: str) -> bytes:
-    image = {"geometry": "30:20:1", "sampleFormat": "UInt16", "location": f"attachment:{POSITION}:{len(data)}"}
-    image_text = " ".join(f'{name}="{value}"' for name, value in (image | attributes).items())
-    xml = (
-        '<?xml version="1.0" encoding="UTF-8"?><xisf version="1.0" xmlns="http://www.pixinsight.com/xisf">'
-        f"{shared}<Image {image_text}>{children}</Image></xisf>"
-    ).encode()
-    return (XISF_SIGNATURE + len(xml).to_bytes(8, "little") + xml).ljust(POSITION, b"\0") + data
 
 
 def convert(content: bytes) -> tuple[np.ndarray, fits.Header]:
-    return fits.getdata(io.BytesIO(xisf_to_fits(content, max_bytes=1 << 20)), header=True)
-
-
-def make_property(name: str, value: object) -> str:
-    return f'<Property id="{name}" type="Float32" value="{value}"/>'
-
-
-def make_keyword(name: str, value: object) -> str:
-    return f'<FITSKeyword name="{name}" value="{value}" comment=""/>'
-
-
-def floats(pixels: np.ndarray, bounds: str) -> bytes:
-    return make_xisf(pixels.astype("<f4").tobytes(), sampleFormat="Float32", bounds=bounds)
-
-
-PACKED, HALVES = zlib.compress(DATA), [zlib.compress(DATA[:500]), zlib.compress(DATA[500:])]
-FORMS = {
-    "big-endian": make_xisf(PIXELS.astype(">u2").tobytes(), byteOrder="big"),
-    "32 bits, big-endian": make_xisf(PIXELS.astype(">u4").tobytes(), sampleFormat="UInt32", byteOrder="big"),
-    "floats from 0 to 1": floats(PIXELS / 65535, "0:1"),
-    "floats from -1 to 1": floats(PIXELS / 65535 * 2 - 1, "-1:1"),
-    "floats in counts": floats(PIXELS, "0:65535"),
-    "floats in counts with wrong bounds": floats(PIXELS, "0:1"),
-    "with an alpha channel": make_xisf(DATA + bytes(len(DATA)), geometry="30:20:2"),
-    "a checksum": make_xisf(checksum=f"sha3-256:{hashlib.sha3_256(DATA).hexdigest()}"),
-    "a checksum of compressed data": make_xisf(
-        PACKED, compression=f"zlib:{len(DATA)}", checksum=f"sha-256:{hashlib.sha256(PACKED).hexdigest()}"
-    ),
-    "subblocks": make_xisf(
-        b"".join(HALVES), compression=f"zlib:{len(DATA)}", subblocks=f"{len(HALVES[0])},500:{len(HALVES[1])},700"
-    ),
-    "embedded": make_xisf(
-        b"",
-        f'<Data encoding="base64" compression="zlib:{len(DATA)}">{base64.encodebytes(PACKED).decode()}</Data>',
-        location="embedded",
-    ),
-    "inline": make_xisf(b"", DATA.hex(), location="inline:hex"),
-}
+    return fits.getdata(io.BytesIO(XisfAsFits(content, max_bytes=1 << 20)[:]), header=True)
 
 
 @pytest.mark.parametrize("form", FORMS)
@@ -128,9 +85,9 @@ REFUSALS = {
     "do not match their checksum": (CorruptRawError, make_xisf(checksum=f"sha1:{'0' * 40}")),
     "geometry needs 1200": (CorruptRawError, make_xisf(DATA[:-2])),
     "not have the size": (CorruptRawError, make_xisf(zlib.compress(bytes(1 << 22)), compression="zlib:1200")),
-    "more than 1048576 bytes": (CorruptRawError, make_xisf(geometry="999:999:1")),
-    "limits are 67,108,864 pixels": (CorruptRawError, make_xisf(geometry="16000:16000:1")),
-    "in 9999 channels": (CorruptRawError, make_xisf(geometry="30:20:9999")),
+    "the limit is 1,048,576 bytes": (CorruptRawError, make_xisf(geometry="999:999:1")),
+    "limit is 250,000,000 pixels": (CorruptRawError, make_xisf(geometry="16000:16000:1")),
+    "has 9999 channels": (CorruptRawError, make_xisf(geometry="30:20:9999")),
     "more than 200000 elements": (CorruptRawError, make_xisf(children="<a/>" * 200_000)),
     "size of the shuffled items": (CorruptRawError, make_xisf(PACKED, compression=f"zlib+sh:{len(DATA)}")),
     "not a range": (CorruptRawError, floats(PIXELS, "1:1")),
@@ -156,3 +113,17 @@ def test_a_file_that_cannot_be_read_is_refused_with_the_reason(reason):
 @pytest.mark.parametrize("name", ["H\u03b1", "Cœur", "x" + "星雲" * 60])
 def test_names_keep_their_letters(name):
     assert scan(make_xisf(children=make_keyword("FILTER", f"'{name}'"))).primary["FILTER"] == name
+
+
+@pytest.mark.parametrize("max_held_bytes", [0, 1 << 20])
+@pytest.mark.parametrize("storage", ["Planar", "Normal"])
+def test_any_range_of_a_shuffled_colour_image_is_that_of_the_whole(monkeypatch, storage, max_held_bytes):
+    monkeypatch.setattr("rapid.definitions.exposure.xisf_blocks.MAX_HELD_BYTES", max_held_bytes)
+    samples = (RGB if storage == "Planar" else RGB.transpose(1, 2, 0)).astype("<u8").tobytes()
+    shuffled = zlib.compress(np.frombuffer(samples, "u1").reshape(-1, 8).T.tobytes())
+    attributes = {"geometry": "30:20:3", "colorSpace": "RGB", "sampleFormat": "UInt64", "pixelStorage": storage}
+    content = XisfAsFits(make_xisf(shuffled, compression=f"zlib+sh:{len(samples)}:8", **attributes), max_bytes=1 << 20)
+    whole = content[:]
+    np.testing.assert_array_equal(fits.getdata(io.BytesIO(whole)), RGB)
+    for start, stop in np.sort(np.random.default_rng(0).integers(0, len(whole) + 9, (200, 2))).tolist():
+        assert content[start:stop] == whole[start:stop]

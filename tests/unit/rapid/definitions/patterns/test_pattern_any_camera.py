@@ -5,7 +5,7 @@ from itertools import pairwise
 import pytest
 import yaml
 
-from rapid.board.control.models import ControlState
+from rapid.coordination.control.models import ControlState
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.camera.store import list_cameras, load_camera
 from rapid.definitions.patterns import PatternError, describe_patterns, list_patterns, parse_pattern
@@ -205,8 +205,10 @@ def test_part_of_a_camera_keeps_rows_and_columns(tmp_path):
     full_camera = load_camera("LSSTCam")
     for text in ("ultra-minimal", "5-on-a-die"):
         assert select_detectors(text, camera) == select_detectors(text, full_camera)
-    board = {phase: select_detectors("ccd_checkerboard", full_camera, phase) & camera.by_id.keys() for phase in (0, 1)}
-    assert set(parse_pattern("ccd_checkerboard").cycle(camera)) == {frozenset(ids) for ids in board.values()}
+    job_queue = {
+        phase: select_detectors("ccd_checkerboard", full_camera, phase) & camera.by_id.keys() for phase in (0, 1)
+    }
+    assert set(parse_pattern("ccd_checkerboard").cycle(camera)) == {frozenset(ids) for ids in job_queue.values()}
 
 
 def test_the_field_radius_comes_from_the_camera_definition(make_camera):

@@ -106,8 +106,8 @@ def test_rafts_detectors_numbers_ranges_and_lists(text, ids):
 def test_the_example_of_the_control_room():
     e2v, r22 = parse_id_ranges(SETS["e2v"]), set(range(90, 99))
     for phase in (0, 1):
-        board = parse_id_ranges(SETS[f"ccd_checkerboard[{phase}]"])
-        assert select_detectors("ccd_checkerboard & e2v | R22", phase) == board & e2v | r22
+        job_queue = parse_id_ranges(SETS[f"ccd_checkerboard[{phase}]"])
+        assert select_detectors("ccd_checkerboard & e2v | R22", phase) == job_queue & e2v | r22
 
 
 def test_a_scaled_down_camera_has_the_same_patterns():

@@ -63,6 +63,8 @@ def test_the_action_for_each_state_of_a_file(writer, problem, unchanged_s, verdi
         (".MC_O_20251115_000226_R22_S11.fits.Qw3xYz", FileKind.OTHER),
         (".MC_O_20251115_000226_expectedSensors.json", FileKind.OTHER),
         ("MC_O_20251115_000226_R22_S11.fits.tmp", FileKind.OTHER),
+        ("IMG_0042.CR2", FileKind.UNSUPPORTED),
+        ("preview.jpg", FileKind.OTHER),
         ("fits", FileKind.OTHER),
         ("", FileKind.OTHER),
     ],

@@ -9,7 +9,8 @@ from rapid.definitions.camera.store import load_camera
 from rapid.definitions.exposure.identity import identify_exposure
 from rapid.definitions.exposure.models import ExposureInfo
 from rapid.head.raw_update import RawUpdate
-from rapid.outside.arrival.arrival_filter import ArrivalFilter, format_uri
+from rapid.outside.arrival.copies import KeptRaws
+from rapid.outside.arrival.messages import format_uri, make_arrival
 from rapid.outside.arrival.models import RawArrived, RawHeader, RawQuarantined, RawVersion
 from rapid.outside.arrival.raw_relation import RawRelation
 from rapid.stores.results.raw_contents import EnqueuedRaws
@@ -23,8 +24,18 @@ RAW = identify("LSSTCam", 2026112000001, 94)
 FIRST_VERSION = RawVersion("/a.fits", 100, "1")
 
 
+def admit(kept_raws: KeptRaws, version: RawVersion, info: ExposureInfo = RAW) -> list:
+    return kept_raws.admit(make_arrival(RawHeader(uri=version.uri, info=info), version))
+
+
+def list_replaced(*versions: RawVersion) -> list[str | None]:
+    """Return what each of the versions that count replaces."""
+    kept_raws = KeptRaws()
+    return [arrival.replaces for version in versions for arrival in admit(kept_raws, version)]
+
+
 def test_each_detector_exposure_and_guider_is_new():
-    deduper = ArrivalFilter()
+    kept_raws = KeptRaws()
     others = [
         RAW,
         identify("LSSTCam", 2026112000001, 95),
@@ -32,35 +43,25 @@ def test_each_detector_exposure_and_guider_is_new():
         identify("LATISS", 2026112000001, 94),
         identify("LSSTCam", 2026112000001, 94, is_guider=True),
     ]
-    assert [deduper.classify(item, FIRST_VERSION)[0] for item in others] == [RawRelation.NEW] * 5
+    assert [len(admit(kept_raws, FIRST_VERSION, info)) for info in others] == [1] * 5
 
 
 def test_the_same_content_is_a_duplicate_from_wherever_it_comes():
-    deduper = ArrivalFilter()
-    deduper.classify(RAW, FIRST_VERSION)
-    assert deduper.classify(RAW, FIRST_VERSION) == (RawRelation.DUPLICATE, FIRST_VERSION)
-    assert deduper.classify(RAW, RawVersion("/b.fits", 100, "2")) == (RawRelation.DUPLICATE, FIRST_VERSION)
-    assert deduper.classify(RAW, FIRST_VERSION) == (RawRelation.DUPLICATE, FIRST_VERSION), (
-        "a copy does not take its place"
-    )
+    copy, retake = RawVersion("/b.fits", 100, "2"), RawVersion("/a.fits", 101, "3")
+    assert list_replaced(FIRST_VERSION, FIRST_VERSION, copy, FIRST_VERSION, retake) == [None, "/a.fits"]
 
 
 def test_other_content_replaces_and_the_newer_wins():
-    deduper = ArrivalFilter()
-    deduper.classify(RAW, FIRST_VERSION)
-    longer = RawVersion("/b.fits", 101, "2")
-    touched = RawVersion("/b.fits", 101, "3")
-    assert deduper.classify(RAW, longer) == (RawRelation.REPLACEMENT, FIRST_VERSION)
-    assert deduper.classify(RAW, touched) == (RawRelation.REPLACEMENT, longer)
-    assert deduper.classify(RAW, touched) == (RawRelation.DUPLICATE, touched)
+    longer, touched = RawVersion("/b.fits", 101, "2"), RawVersion("/b.fits", 101, "3")
+    assert list_replaced(FIRST_VERSION, longer, touched, touched) == [None, "/a.fits", "/b.fits"]
 
 
 def test_memory_is_bounded_and_the_oldest_is_forgotten():
-    deduper = ArrivalFilter(remembered=2)
+    kept_raws = KeptRaws(limit=2)
     for detector in range(3):
-        deduper.classify(identify("LSSTCam", 1, detector), FIRST_VERSION)
-    assert deduper.classify(identify("LSSTCam", 1, 2), FIRST_VERSION)[0] is RawRelation.DUPLICATE
-    assert deduper.classify(identify("LSSTCam", 1, 0), FIRST_VERSION)[0] is RawRelation.NEW
+        admit(kept_raws, FIRST_VERSION, identify("LSSTCam", 1, detector))
+    assert not admit(kept_raws, FIRST_VERSION, identify("LSSTCam", 1, 2))
+    assert admit(kept_raws, FIRST_VERSION, identify("LSSTCam", 1, 0))
 
 
 def test_a_uri_is_formatted_for_storage_and_two_long_ones_stay_distinct():
@@ -73,29 +74,17 @@ def test_a_uri_is_formatted_for_storage_and_two_long_ones_stay_distinct():
 
 
 def test_a_file_rewritten_with_the_same_content_is_not_a_retaken_exposure():
-    info = ExposureInfo.model_construct(camera="LSSTCam", exposure_id=2026112000001, detector=94, is_guider=False)
-    arrival_filter = ArrivalFilter()
-
-    def arrive(mark, ends):
-        return arrival_filter.admit(
-            RawHeader(uri="/raws/a.fits", info=info), RawVersion("/raws/a.fits", 100, mark, ends)
-        ).replaces
-
-    assert [arrive("1", "x"), arrive("2", "x"), arrive("3", "y")] == [None, None, "/raws/a.fits"]
+    versions = [RawVersion("/raws/a.fits", 100, mark, ends) for mark, ends in ("1x", "2x", "3y")]
+    assert list_replaced(*versions) == [None, None, "/raws/a.fits"]
 
 
 def test_an_object_of_another_etag_is_another_exposure():
-    info = ExposureInfo.model_construct(camera="LSSTCam", exposure_id=2026112000001, detector=94, is_guider=False)
-    arrival_filter = ArrivalFilter()
-    arrivals = [
-        arrival_filter.admit(RawHeader(uri="s3://a", info=info), RawVersion("s3://a", 100, etag)) for etag in ("1", "2")
-    ]
-    assert [arrival.replaces for arrival in arrivals] == [None, "s3://a"]
+    assert list_replaced(RawVersion("s3://a", 100, "1"), RawVersion("s3://a", 100, "2")) == [None, "s3://a"]
 
 
 def _info_by_time(monkeypatch) -> ExposureInfo:
     camera = load_camera("LSSTCam").model_copy(update={"headers": HeaderKeys(preset="maxim")})
-    monkeypatch.setattr("rapid.outside.arrival.arrival_filter.load_camera", lambda _name: camera)
+    monkeypatch.setattr("rapid.outside.arrival.copies.load_camera", lambda _name: camera)
     begin = datetime.fromisoformat("2026-11-21T03:15:59")  # TAI
     identity = identify_exposure({}, camera=camera, name=None, begin=begin)
     return ExposureInfo.model_construct(
@@ -112,10 +101,8 @@ def _info_by_time(monkeypatch) -> ExposureInfo:
 def test_of_two_files_with_the_same_start_the_older_is_quarantined_with_the_reason(monkeypatch, names):
     info = _info_by_time(monkeypatch)
     contents = {"a": RawVersion("/raws/a.fits", 100, "1", "x"), "b": RawVersion("/raws/b.fits", 100, "2", "y")}
-    arrival_filter = ArrivalFilter()
-    arrivals = [
-        item for name in names for item in arrival_filter.admit_all(RawHeader(uri=name, info=info), contents[name])
-    ]
+    kept_raws = KeptRaws()
+    arrivals = [item for name in names for item in admit(kept_raws, contents[name], info)]
     quarantined = [item for item in arrivals if isinstance(item, RawQuarantined)]
     assert [(item.uri, item.code) for item in quarantined] == [("/raws/a.fits", "raw_same_begin")]
     assert f"exposure {info.exposure_id} is also /raws/b.fits" in quarantined[0].reason
@@ -123,34 +110,32 @@ def test_of_two_files_with_the_same_start_the_older_is_quarantined_with_the_reas
 
 
 def test_a_copied_or_rewritten_raw_is_not_quarantined(monkeypatch):
-    header = RawHeader(uri="a", info=_info_by_time(monkeypatch))
-    arrival_filter = ArrivalFilter()
-    arrival_filter.admit_all(header, RawVersion("/raws/a.fits", 100, "1", "x"))
-    assert arrival_filter.admit_all(header, RawVersion("/archive/a.fits", 100, "2", "x")) == []
-    assert arrival_filter.admit_all(header, RawVersion("/raws/a.fits.gz", 60, "1", "x")) == []
-    (again,) = arrival_filter.admit_all(header, RawVersion("/raws/a.fits", 100, "3", "z"))
+    info = _info_by_time(monkeypatch)
+    kept_raws = KeptRaws()
+    admit(kept_raws, RawVersion("/raws/a.fits", 100, "1", "x"), info)
+    assert admit(kept_raws, RawVersion("/archive/a.fits", 100, "2", "x"), info) == []
+    assert admit(kept_raws, RawVersion("/raws/a.fits.gz", 60, "1", "x"), info) == []
+    (again,) = admit(kept_raws, RawVersion("/raws/a.fits", 100, "3", "z"), info)
     assert again.replaces == "/raws/a.fits"
 
 
 def test_a_raw_that_is_compressed_later_is_not_new():
-    deduper, packed = ArrivalFilter(), RawVersion("/a.fits.fz", 40, "9", "other bytes")
-    deduper.classify(RAW, FIRST_VERSION)
-    assert deduper.classify(RAW, packed) == (RawRelation.DUPLICATE, FIRST_VERSION)
-    assert deduper.classify(RAW, RawVersion("/a.fits", 100, "10"))[0] is RawRelation.REPLACEMENT, "taken again"
+    packed, retake = RawVersion("/a.fits.fz", 40, "9", "other bytes"), RawVersion("/a.fits", 100, "10")
+    assert list_replaced(FIRST_VERSION, packed, retake) == [None, "/a.fits"]
 
 
 @pytest.mark.parametrize("order", [(0, 1), (1, 0)], ids=["the plain one first", "the compressed one first"])
 @pytest.mark.parametrize("ending", [".fz", ".gz"])
 def test_an_object_and_its_compressed_copy_are_one_raw_also_for_a_later_head(monkeypatch, order, ending):
-    header = RawHeader(uri="a", info=_info_by_time(monkeypatch))
+    info = _info_by_time(monkeypatch)
     both = [
         RawVersion("s3://raws/M 31.FIT?endpoint_url=http://s3", 100, "a" * 32),
         RawVersion(f"s3://raws/M 31.FIT{ending}?endpoint_url=http://s3", 40, "b" * 32),
     ]
     first, second = (both[n] for n in order)
-    arrival_filter = ArrivalFilter()
-    assert len(arrival_filter.admit_all(header, first)) == 1
-    assert arrival_filter.admit_all(header, second) == []
+    kept_raws = KeptRaws()
+    assert len(admit(kept_raws, first, info)) == 1
+    assert admit(kept_raws, second, info) == []
     posted = RawUpdate(EnqueuedRaws())
     posted.add((94, False), first, None)
     assert posted.add((94, False), second, None) is not RawRelation.REPLACEMENT

@@ -13,6 +13,6 @@ def test_a_disk_mounted_between_listing_and_check_is_searched(tmp_path):
     disk.mkdir()
     name = "MC_O_20261120_000001_R22_S11.fits"
     (disk / name).write_bytes(b"")
-    assert not finder._needs_check(listed)
+    assert not finder._find_change(listed)
     finder._step()
     assert finder.take(10) == [f"{raws}/link/{name}"]

@@ -64,13 +64,13 @@ def test_a_raw_of_a_few_bytes_is_truncated_also_when_it_is_read_in_ranges(n_byte
         read_raw_header(data, uri="MC_O_20261120_000001_R22_S11.fits", camera=None)
 
 
-@pytest.mark.parametrize(("size", "name"), [(10 << 30, "x.fits"), (600 << 20, "x.fits.gz")])
+@pytest.mark.parametrize(("size", "name"), [(10 << 30, "x.fits"), (3 << 30, "x.fits.gz")])
 def test_the_size_of_an_archive_is_enough_to_refuse_it(size, name):
     def fetch(_offset, length):
         assert length < 1 << 20, "it is not read"
         return b"\x1f\x8b" + bytes(length - 2)
 
-    with pytest.raises(CorruptRawError, match="no raw is larger"):
+    with pytest.raises(CorruptRawError, match="is too large; the limit is"):
         read_raw_header(RangedBytes(size, fetch), uri=name, camera=None)
 
 

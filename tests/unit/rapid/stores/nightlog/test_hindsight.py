@@ -2,15 +2,12 @@
 
 import json
 from contextlib import closing
-from datetime import UTC, datetime
 
 import pytest
-from typer.testing import CliRunner
 
 from payloads.verdict.requirements import read_requirements
-from payloads.verdict.verdict import Judgement, LimitedQuantity, Verdict
+from payloads.verdict.verdict import LimitedQuantity, Verdict
 from rapid.base.runtime.live_files import LiveFiles
-from rapid.cli import app
 from rapid.definitions.camera.store import load_camera
 from rapid.gather.settling.settler import Settler
 from rapid.gather.verdict import add_verdict
@@ -24,18 +21,8 @@ from rapid.stores.results.observer_limits import ObserverLimitStore
 from rapid.stores.results.store import open_results
 from rapid.system.running_system import remember_requirements
 from tests.support.settling import ALL_NIGHTS, settle
-from tests.unit.payloads.verdict.test_reference import make_summary_and_result
-
-CAMERA, DAY_OBS, NOW = "LATISS", 20261120, datetime(2026, 11, 21, 12, tzinfo=UTC)
-GOOD, BAD = Judgement.GOOD, Judgement.BAD
-
-
-def expose(results, seq_num, *, loss_mag=0.0):
-    summary, result = make_summary_and_result(seq_num, loss_mag=loss_mag)
-    results.put_result(result)
-    summary.verdict = judge_summary(summary, results)
-    results.put_summary(summary)
-    return summary
+from tests.support.stores.hindsight import BAD, CAMERA, DAY_OBS, GOOD, NOW, expose, run_night
+from tests.support.verdict.reference import make_summary_and_result
 
 
 @pytest.fixture
@@ -54,13 +41,6 @@ def strict_limits(tmp_path):
     path = tmp_path / "limits.yaml"
     path.write_text("requirements: [{require: transparency, limit: 0.95, reason: r, source: s}]", encoding="utf-8")
     return path
-
-
-def run_night(tmp_path, *arguments, **environment):
-    command = ["night", *arguments, "--camera", CAMERA, "--data", str(tmp_path)]
-    result = CliRunner().invoke(app, command, env=environment)
-    assert result.exit_code == 0, result.output
-    return result
 
 
 def test_a_night_that_begins_under_cloud_is_regraded(tmp_path):

@@ -1,0 +1,43 @@
+"""The base class and field types that the models of requests share."""
+
+from typing import Annotated, Any
+
+from pydantic import BeforeValidator, Field
+
+from rapid.coordination.requests.spellings import read_exposure_name, read_image_type
+from rapid.definitions.exposure.identifier_parsing import parse_range
+from rapid.definitions.exposure.ids import MAX_EXPOSURE_ID
+from rapid.definitions.exposure.models import ImageType
+from rapid.documents import FrozenModel
+
+ExposureId = Annotated[int, Field(gt=0, le=MAX_EXPOSURE_ID), BeforeValidator(read_exposure_name)]
+ImageTypeName = Annotated[ImageType, BeforeValidator(read_image_type)]
+
+
+class RequestModel(FrozenModel):
+    """A part of a request or of its record; unknown fields are refused."""
+
+
+def optional_field(description: str) -> Any:
+    """Return an optional field that is serialized only if it is set."""
+    return Field(default=None, description=description, exclude_if=lambda value: value is None)
+
+
+def read_range(value: Any) -> Any:
+    """Parse ``first-last`` and ``first..last`` as a range, and digits or a name as an id; leave anything else unchanged.
+
+    Examples
+    --------
+    >>> read_range("2026112000012-20")
+    {'first': 2026112000012, 'last': 2026112000020}
+    >>> read_range("12"), read_range("newest")
+    (12, 'newest')
+    """
+    if isinstance(value, str):
+        bounds = parse_range(value)
+        if bounds is not None:
+            return {"first": bounds[0], "last": bounds[1]}
+        text = value.strip()
+        if text.isascii() and text.isdigit() and len(text) < 20:
+            return int(text)
+    return read_exposure_name(value)

@@ -1,0 +1,71 @@
+"""Acknowledge the moves that an exposure or the advice on the focus orders, whether or not an alert carries them."""
+
+from collections.abc import Sequence
+
+from payloads.focus.advice import FocusAction
+from payloads.verdict.actions import Advice
+from rapid.base.runtime.clock import utc_now
+from rapid.coordination.verdicts.decide import find_acknowledged, list_ordering_alerts, list_orders
+from rapid.definitions.camera.models import Camera
+from rapid.errors import RefusedError
+from rapid.stores.alerts.models import Alert, Order
+from rapid.stores.alerts.store import AlertStore
+from rapid.stores.results.focus import FocusAdvice, FocusStore
+from rapid.stores.results.models import ExposureSummary
+from rapid.stores.results.store import ResultsStore
+
+
+def _make_focus_order(advice: FocusAdvice) -> Order | None:
+    if advice.action is not FocusAction.MOVE:
+        return None
+    text = advice.message.partition(". ")[0].removesuffix(".") + "."
+    return Order(code=Advice.SET_FOCUSER.code, text=text, value=advice.position, error=advice.error, unit=advice.unit)
+
+
+def mark_acknowledged(advice: FocusAdvice, results: ResultsStore, camera: str) -> FocusAdvice:
+    """Return the advice on the focus, with its move as history if somebody has acknowledged that."""
+    if (order := _make_focus_order(advice)) is None or advice.exposure_id is None:
+        return advice
+    alerts = AlertStore(results.engine).list_with_orders(camera, now=utc_now())
+    if (acknowledged := find_acknowledged(order, advice.exposure_id, alerts)) is None:
+        return advice
+    basis = advice.message.removeprefix(order.text)
+    message = f"The move is acknowledged. The advice at the time was “{acknowledged.text}”{basis}"
+    return advice.model_copy(update={"is_acknowledged": True, "message": message})
+
+
+def _list_moves(results: ResultsStore, camera: Camera, summary: ExposureSummary) -> list[Order]:
+    moves = [order for order in list_orders(summary) if order.value is not None]
+    if not camera.has_hexapod and camera.headers.focus is not None:
+        advice = FocusStore(results, camera).advise()
+        if advice.exposure_id == summary.exposure and (order := _make_focus_order(advice)):
+            moves += [] if any(map(order.repeats, moves)) else [order]
+    return moves
+
+
+def acknowledge_moves(results: ResultsStore, camera: Camera, summary: ExposureSummary, *, by: str) -> Sequence[Alert]:
+    """Acknowledge the moves that an exposure calls for, and return the alerts that have changed.
+
+    A move that no firing alert orders is recorded in an alert of its own, which notifies nobody and is over at once.
+
+    Parameters
+    ----------
+    summary
+        That of the exposure's main pipeline, with hindsight.
+
+    Raises
+    ------
+    RefusedError
+        Raised if it calls for no move.
+    """
+    store, now = AlertStore(results.engine), utc_now()
+    if not (moves := _list_moves(results, camera, summary)):
+        raise RefusedError(f"exposure {summary.exposure} orders no move")
+
+    alerts = store.list_with_orders(camera.name, now=now)
+    due = [move for move in moves if not find_acknowledged(move, summary.exposure, alerts)]
+    ordering = {alert.id for move in due for alert in list_ordering_alerts(move, alerts)}
+    changed = [store.acknowledge(camera.name, alert_id, by=by, now=now) for alert_id in sorted(ordering)]
+    if others := [move for move in due if not find_acknowledged(move, summary.exposure, changed)]:
+        changed.append(store.add_acknowledged_orders(camera.name, summary.exposure, others, by=by, now=now))
+    return changed

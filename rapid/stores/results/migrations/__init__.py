@@ -1,0 +1,38 @@
+"""The migrations of the results store. They alone know the forms in which earlier releases stored their data.
+
+Alembic's revisions are in ``versions``, and `rapid.stores.results.migrations.upgrade` applies them. The other modules
+convert the plain JSON of one kind of document each. Alembic is imported only if a store is not up to date.
+"""
+
+from rapid.stores.results import (
+    alert_schema,
+    changes_schema,
+    due_batches,
+    due_schema,
+    feature_schema,
+    file_schema,
+    log_schema,
+    schema,
+    trend_schema,
+)
+
+NEWEST_REVISION = "0016"
+"""The revision of the schema that this software reads and writes."""
+
+OLDEST_REVISION = "0009"
+"""The revision of the first release."""
+
+SCHEMAS = (
+    schema,
+    file_schema,
+    alert_schema,
+    changes_schema,
+    due_batches,
+    due_schema,
+    feature_schema,
+    log_schema,
+    trend_schema,
+)
+"""The modules that define tables. Only those that are imported here are sure to be created."""
+
+METADATA = schema.metadata

@@ -1,0 +1,1 @@
+"""The revisions that Alembic applies, one in each module."""

@@ -1,0 +1,72 @@
+"""Stop the pods of an older version, before the data that they use change their format.
+
+Each role's pod has a label with the formats of its version. The workloads themselves are not changed: their controllers
+replace the stopped pods with new ones, which wait for the migration. So an interrupted upgrade has nothing to restore.
+"""
+
+import asyncio
+from collections.abc import Callable
+
+from rapid.base.text.plurals import pluralize
+from rapid.job_queue.library import QUEUE_FORMAT
+from rapid.job_queue.rebuild import is_outdated
+from rapid.stores.results.engine import needs_migration
+from rapid.stores.results.migrations import NEWEST_REVISION
+from rapid.system.cluster.api import Cluster, connect, find_namespace
+from rapid.system.cluster.converters import COMPONENT_LABEL, FORMATS_LABEL
+from rapid.system.cluster.models import Pod, Workload
+from rapid.system.settings import RoleSettings
+from rapid.system.starting import open_async_job_queue, open_results_with_retries, open_with_retries
+
+FORMATS = f"{NEWEST_REVISION}-{QUEUE_FORMAT}"
+"""The revision of the results store and the format of the job queue. `make manifests` writes them into the chart."""
+
+ROLES = ("head", "worker", "gather", "display", "publish", "ingest")
+
+STOP_TIMEOUT_S = 600.0
+"""Time to wait for the new manifests, and again for the old pods to end."""
+
+_OLD_ROLES_SELECTOR = f"{COMPONENT_LABEL} in ({','.join(ROLES)}),{FORMATS_LABEL}!={FORMATS}"
+
+
+async def upgrade_cluster(settings: RoleSettings, *, report: Callable[[str], None]) -> None:
+    """Stop the old pods if a store has an older format, and migrate the results store. Wait for both stores to answer."""
+    never = asyncio.Event()  # The process is ended by its signal, which is safe at any time.
+    is_store_outdated = await open_with_retries(lambda: asyncio.to_thread(needs_migration, settings.results), never)
+    async with open_async_job_queue(settings) as job_queue:
+        is_queue_outdated = await open_with_retries(lambda: job_queue.execute(is_outdated), never)
+
+    if is_store_outdated or is_queue_outdated:
+        cluster = Cluster(find_namespace(), connect())
+        await asyncio.to_thread(stop_old_pods, cluster, timeout_s=STOP_TIMEOUT_S, report=report)
+    migrating = settings.model_copy(update={"migrate_at_start": True})
+    (await open_results_with_retries(migrating, never)).close()
+
+
+def stop_old_pods(cluster: Cluster, *, timeout_s: float, report: Callable[[str], None]) -> None:
+    """Stop all roles that have other formats, and wait until they have finished their jobs and ended.
+
+    Raises
+    ------
+    StoreError
+        Raised if some workload still makes such pods after the timeout, or if they have not ended by then.
+    """
+
+    def have_new_templates(_pods: list[Pod], groups: list[Workload]) -> bool:
+        roles = [group for group in groups if group.component in ROLES]
+        return all(group.formats == FORMATS and group.observed_generation >= group.generation for group in roles)
+
+    def have_ended(pods: list[Pod], _groups: list[Workload]) -> bool:
+        old_pods = [pod for pod in pods if pod.component in ROLES and pod.formats != FORMATS]
+        if running := [pod for pod in old_pods if not pod.is_terminating]:
+            report(f"stopping {pluralize(running, 'pod')} of another version")
+            cluster.delete_pods(_OLD_ROLES_SELECTOR)
+        return not old_pods
+
+    cluster.wait_for(
+        have_new_templates,
+        timeout_s=timeout_s,
+        what=f"all roles need this version's chart or manifests, with the label {FORMATS_LABEL}={FORMATS}",
+    )
+    cluster.delete_replica_sets(_OLD_ROLES_SELECTOR)
+    cluster.wait_for(have_ended, timeout_s=timeout_s, what="the pods of the other version must end")

@@ -1,4 +1,0 @@
-description: Compare the skies of an exposure's detectors.
-tasks:
-  compare:
-    class: tests.integration.payloads.lsst_pipeline.pipeline_tasks.CompareSkiesTask

@@ -1,0 +1,186 @@
+"""The results store of every release is migrated once, whole, and also if that is interrupted."""
+
+import json
+import multiprocessing
+import os
+import signal
+import sqlite3
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import closing
+from pathlib import Path
+
+import pytest
+import sqlalchemy as sa
+from alembic.autogenerate import compare_metadata
+from alembic.migration import MigrationContext
+from alembic.script import ScriptDirectory
+
+from rapid.coordination.requests.archive import RequestArchive
+from rapid.errors import ConfigurationError, StoreError
+from rapid.stores.results import migrations
+from rapid.stores.results.damaged_rows import NOTE_METRIC
+from rapid.stores.results.migrations import METADATA, NEWEST_REVISION, progress, upgrade
+from rapid.stores.results.models import CalibState, ExposureSummary
+from rapid.stores.results.store import open_results
+from tests.compatibility.archives import COMMITS
+from tests.support.installation import CAMERA
+from tests.support.older_results import connect_directly, dump_tables, load_archived_store
+from tests.support.postgres import empty_database
+from tests.support.waiting import TIMEOUT_S
+
+
+@pytest.fixture
+def file(tmp_path) -> str:
+    return str(tmp_path / "results.sqlite")
+
+
+@pytest.fixture
+def url(results_url):
+    yield results_url
+    if results_url.startswith("postgresql"):
+        empty_database(results_url, has_tables=False)
+
+
+def execute(url: str, statement: str) -> list:
+    with connect_directly(url).begin() as connection:
+        result = connection.execute(sa.text(statement))
+        return result.all() if result.returns_rows else []
+
+
+def test_the_newest_revision_is_alembics_head():
+    assert ScriptDirectory(Path(migrations.__file__).parent).get_current_head() == NEWEST_REVISION
+
+
+@pytest.mark.parametrize("commit", COMMITS)
+def test_the_store_of_each_release_gets_the_tables_of_a_new_one(commit, file):
+    load_archived_store(file, commit)
+    with closing(open_results(file)) as results, results.engine.connect() as connection:
+        context = MigrationContext.configure(connection, opts={"compare_type": True})
+        assert compare_metadata(context, METADATA) == []
+        assert context.get_current_revision() == NEWEST_REVISION
+
+
+@pytest.mark.parametrize("commit", [COMMITS[0], COMMITS[3], COMMITS[-1]])
+def test_every_record_is_read_afterwards_and_no_result_is_rewritten(commit, url):
+    load_archived_store(url, commit)
+    documents = "SELECT id, CAST(document AS TEXT) FROM detector_result ORDER BY id"
+    before, ((n_requests,),) = execute(url, documents), execute(url, "SELECT count(*) FROM request")
+    with closing(open_results(url)) as results:
+        for (text,) in execute(url, "SELECT CAST(document AS TEXT) FROM exposure_summary"):
+            ExposureSummary.model_validate_json(text)
+        requests = RequestArchive(results.engine).recent(CAMERA, 100)
+        assert len(requests) == n_requests > 0
+        assert all(request.spec and not request.outside for request in requests)
+        assert len(results.calibs(CAMERA)) == 6
+    assert execute(url, documents) == before
+
+
+def test_an_unconfirmed_calib_is_no_longer_called_rejected(url):
+    load_archived_store(url, f"{COMMITS[-1]}/unconfirmed_flat")
+    ((camera, calib_id),) = execute(url, "SELECT camera, calib_id FROM calib WHERE state = 'rejected'")
+    with closing(open_results(url)) as results:
+        assert results.calibs(camera, state=CalibState.REJECTED) == []
+        (calib,) = results.calibs(camera, state=CalibState.UNCONFIRMED)
+        assert (calib.calib_id, calib.state, calib.is_sound) == (calib_id, "unconfirmed", True)
+        assert [event.state for event in results.calib_events(camera, calib_id)] == ["unconfirmed"]
+
+
+def migrate_until_killed(url: str, n_statements: int) -> None:
+    progress.BATCH_ROWS, progress.TRANSACTION_S = 4, 0.0
+    remaining = [n_statements]
+
+    @sa.event.listens_for(sa.Engine, "after_cursor_execute")
+    def count(_connection, _cursor, statement, *_others) -> None:
+        remaining[0] -= not statement.lstrip().startswith(("SELECT", "PRAGMA", "SET", "show", "select"))
+        if remaining[0] == 0:
+            os.kill(os.getpid(), signal.SIGKILL)
+
+    open_results(url).close()
+
+
+@pytest.mark.slow("It starts a process for each kill.")
+@pytest.mark.parametrize("commit", [COMMITS[3], COMMITS[-1]])
+def test_a_migration_that_is_killed_again_and_again_ends_like_an_undisturbed_one(commit, url):
+    load_archived_store(url, commit)
+    open_results(url).close()
+    undisturbed = dump_tables(url)
+
+    load_archived_store(url, commit)
+    seen = set()
+    for n_statements in range(3, 200, 7):
+        process = multiprocessing.get_context("fork").Process(target=migrate_until_killed, args=(url, n_statements))
+        process.start()
+        process.join(TIMEOUT_S)
+        if process.exitcode == 0:
+            break
+        assert process.exitcode == -signal.SIGKILL
+        with connect_directly(url).connect() as connection:
+            seen.add(progress.read_progress(connection))
+    assert any(state.positions for state in seen), "No kill has met an unfinished revision."
+    # PostgreSQL does not give back the ids of a transaction that was rolled back.
+    assert dump_tables(url) | {"night_due": []} == undisturbed | {"night_due": []}
+
+
+def test_roles_that_start_together_all_get_the_migrated_store(url, monkeypatch):
+    monkeypatch.setattr(progress, "BATCH_ROWS", 4)
+    monkeypatch.setattr(progress, "TRANSACTION_S", 0.0)
+    load_archived_store(url, COMMITS[3])
+    with ThreadPoolExecutor(4) as roles:
+        for results in list(roles.map(open_results, [url] * 4)):
+            with closing(results):
+                assert not any(NOTE_METRIC in summary.metrics for summary in results.summaries(CAMERA))
+
+
+@pytest.mark.parametrize("damage", ["{not JSON", "[]", '{"verdict": 7, "outside": 1, "admission": 1, "raws": 1}'])
+def test_damaged_rows_are_left_alone(damage, file):
+    load_archived_store(file, COMMITS[3])
+    tables = ("exposure_summary", "request", "calib", "alert", "raw_contents")
+    with closing(sqlite3.connect(file)) as connection, connection:
+        for table in tables:
+            connection.execute(f"UPDATE {table} SET document = ? WHERE rowid = 1", (damage,))  # noqa: S608
+    open_results(file).close()
+    for table in tables:
+        assert execute(file, f"SELECT document FROM {table} WHERE rowid = 1") == [(damage,)]  # noqa: S608
+    for (text,) in execute(file, "SELECT document FROM exposure_summary WHERE rowid > 1"):
+        assert "newer releases" not in json.dumps(ExposureSummary.model_validate_json(text).model_dump(mode="json"))
+
+
+def test_a_file_is_copied_before_it_is_migrated(file):
+    load_archived_store(file)
+    Path(file).chmod(0o600)
+    before = dump_tables(file)
+    open_results(file).close()
+    copy = Path(f"{file}.0011.backup")
+    assert dump_tables(str(copy)) == before != dump_tables(file)
+    assert copy.stat().st_mode == Path(file).stat().st_mode
+
+
+def test_a_file_is_not_migrated_under_a_running_system(file, monkeypatch):
+    monkeypatch.setattr(upgrade, "STALL_TIMEOUT_S", 0.5)
+    load_archived_store(file)
+    with closing(sqlite3.connect(file)) as earlier_role:
+        earlier_role.execute("SELECT count(*) FROM alert").fetchall()
+        with pytest.raises(StoreError, match="stop the roles of the earlier version"):
+            open_results(file)
+    assert execute(file, "SELECT version_num FROM alembic_version") == [("0011",)]
+
+
+@pytest.mark.parametrize("commit", COMMITS)
+def test_a_read_only_file_opens_and_stays_as_it_is(commit, file):
+    load_archived_store(file, commit)
+    before = Path(file).read_bytes()
+    with closing(open_results(f"sqlite:///file:{file}?mode=ro&uri=true")) as results:
+        calib, *_ = results.calibs(CAMERA)
+        with pytest.raises(StoreError, match="readonly"):
+            results.set_calib_state(CAMERA, calib.calib_id, CalibState.WITHDRAWN, author="ann")
+    assert Path(file).read_bytes() == before
+    assert not list(Path(file).parent.glob("*.backup"))
+
+
+def test_a_read_only_server_says_what_to_do(url):
+    if not url.startswith("postgresql"):
+        pytest.skip("A file is copied instead.")
+    load_archived_store(url)
+    read_only = sa.make_url(url).update_query_dict({"options": "-c default_transaction_read_only=on"})
+    with pytest.raises(ConfigurationError, match="run `rapid migrate`"):
+        open_results(read_only.render_as_string(hide_password=False))

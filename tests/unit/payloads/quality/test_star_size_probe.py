@@ -1,0 +1,67 @@
+"""A large image is searched in blocks that suit its stars, and no stars are lost by that."""
+
+import cv2
+import numpy as np
+import pytest
+
+from payloads.gaussian import SIGMA_TO_FWHM
+from payloads.quality import star_size_probe
+from payloads.quality.measure import QualitySettings, measure_quality
+from payloads.quality.star_size_probe import ProbedStars, probe_stars
+from tests.support.small_cameras import make_sky
+
+SHAPE = (1024, 1024)
+
+
+@pytest.fixture(autouse=True)
+def _probe_small_images(monkeypatch):
+    monkeypatch.setattr(star_size_probe, "MIN_PROBED_PIXELS", 0)
+
+
+def make_image(fwhm_px, *, n_stars=200):
+    return make_sky(SHAPE, n_stars=n_stars, fwhm_px=fwhm_px).astype(np.float32)
+
+
+def measure(image, probed):
+    settings = QualitySettings(bin_factor=probed.bin_factor)
+    quality = measure_quality(
+        image, None, pixel_scale_arcsec=1.0, settings=settings, has_compact_stars=probed.are_compact
+    )
+    return quality, SIGMA_TO_FWHM * np.median(quality.stars.sigma_px[quality.stars.is_psf])
+
+
+@pytest.mark.parametrize(("fwhm_px", "factor"), [(1.2, 1), (2.0, 1), (3.0, 2), (5.0, 2), (8.0, 4)])
+def test_wider_stars_get_larger_blocks_and_the_same_measurements(fwhm_px, factor):
+    image = make_image(fwhm_px)
+    probed = probe_stars(image, None)
+    assert probed.bin_factor == factor
+
+    (binned, binned_fwhm), (plain, plain_fwhm) = measure(image, probed), measure(image, ProbedStars())
+    assert binned_fwhm == pytest.approx(plain_fwhm, rel=0.01)
+    assert binned.n_stars >= 0.95 * plain.n_stars
+
+
+def test_hot_pixels_do_not_count_but_thin_trails_do():
+    image = make_image(3.5)
+    image[5::40, 5::40] += 5000.0
+    assert probe_stars(image, None).bin_factor == 2
+    assert probe_stars(cv2.blur(make_image(1.5), (9, 1)), None).bin_factor == 1
+
+
+@pytest.mark.parametrize("level", [400.0, 0.0, np.nan])
+def test_an_image_without_stars_is_not_binned(level):
+    assert probe_stars(make_image(3.5, n_stars=0) * np.float32(level / 400.0), None) == ProbedStars()
+
+
+@pytest.mark.parametrize("fwhm_px", [1.8, 3.6])
+@pytest.mark.parametrize("level", [1000.0, 3000.0])
+def test_stars_on_a_knotty_nebula_are_found_in_one_search(fwhm_px, level):
+    rng = np.random.default_rng(3)
+    knots = sum(
+        cv2.resize(rng.standard_normal((1024 // side,) * 2), SHAPE, interpolation=cv2.INTER_CUBIC) * (side / 256) ** 0.6
+        for side in (8, 16, 32, 64, 128, 256)
+    )
+    image = make_image(fwhm_px) + rng.poisson(level * np.exp(0.7 * knots)).astype(np.float32)
+    quality, measured_px = measure(image, probe_stars(image, None))
+    assert quality.sky.is_refined
+    assert measured_px == pytest.approx(fwhm_px, rel=0.05)
