@@ -262,6 +262,8 @@ class Frame:
     """Amplifiers that were excluded during the exposure, with the reason. They are masked and not measured."""
     has_colour_filters: bool = field(default=False, kw_only=True)
     """Whether the sensor has Bayer filters, by the header or the pixels. ``isr`` decides it, and makes the sky grey."""
+    sky_colour: NDArray[np.float32] | None = field(default=None, kw_only=True, repr=False)
+    """What ``isr`` has subtracted to make the sky grey. `payloads.isr.colours.with_sky_colour` restores it."""
     strips: RowStrips | None = field(default=None, kw_only=True)
     """The detector rows in image, mask and variance if ``isr`` has calibrated only strips of them; None for all."""
     needs_all_rows: bool = field(default=False, kw_only=True)

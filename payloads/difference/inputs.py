@@ -12,6 +12,7 @@ from astropy.io import fits
 from payloads.astrometry.mirrored_tables import correct_positions
 from payloads.difference.align import ImagePlanes, InputImage, RejectedImage, extract_psf_stars
 from payloads.difference.detector_wcs import fit_detector_wcs
+from payloads.isr.colours import make_grey
 from payloads.keep.calibrated import read_calibrated
 from payloads.mask import MASK_PLANES
 from payloads.measured import MeasuredDetector, Products
@@ -176,4 +177,5 @@ def _load_pixels(products: Products, key: str) -> ImagePlanes:
         raise PayloadError(f"product {key} is not a calibrated image: {error}") from error
     if dict(calibrated.mask_planes) != MASK_PLANES:
         raise PayloadError(f"product {key} has mask planes of an older version")
-    return calibrated.image, calibrated.variance, calibrated.mask
+    image = make_grey(calibrated.image) if calibrated.header.get("COLOURS") else calibrated.image
+    return image, calibrated.variance, calibrated.mask

@@ -1,9 +1,11 @@
 """Remove the pattern of a colour sensor's Bayer filters from the background, so that no statistic mixes colours.
 
-The payload ``isr`` does so in the image of the sky itself. A calibration exposure keeps its pattern for the master, and is
-measured on a copy. `payloads.quality.white_balance` does the same for starlight.
+The payload ``isr`` does so in the image of the sky itself, and whatever writes that image to a file restores the colours. A
+calibration exposure keeps its pattern for the master, and is measured on a copy. `payloads.quality.white_balance` makes the
+starlight grey.
 """
 
+from dataclasses import replace
 from itertools import product
 
 import cv2
@@ -11,7 +13,10 @@ import numpy as np
 from numpy.typing import NDArray
 
 from payloads.kernel import kernel
+from payloads.plugin import Frame
 
+COLOUR_STEP = "colours"
+"""The name of this correction in `payloads.plugin.Frame.applied`."""
 CELL_PX = 32
 """Side of the square cells in which the sky level of each colour is measured, in pixels of that colour."""
 MIN_MARGIN_PX = 10
@@ -73,12 +78,23 @@ def _find_empty_blocks(image: NDArray[np.float32]) -> NDArray[np.bool_] | None:
     return None
 
 
-def equalise_colour_levels(image: NDArray[np.float32]) -> None:
-    """Subtract the colour of the sky in place, so that the four pixels of a 2x2 Bayer block have the same sky level."""
+def _subtract_levels(image: NDArray[np.float32], levels: NDArray[np.float32]) -> None:
+    """Subtract levels in the form of `_average_rows` in place, except from an empty margin."""
+    whole_blocks = image[: len(image) // 2 * 2, : levels.shape[2]]
+    margin = _find_empty_blocks(whole_blocks)
+    _subtract_rows(image, levels)
+    if margin is not None:
+        whole_blocks[margin] = 0.0
+
+
+def equalise_colour_levels(image: NDArray[np.float32]) -> NDArray[np.float32] | None:
+    """Subtract the colour of the sky in place, so that the four pixels of a 2x2 Bayer block have the same sky level.
+
+    Return the subtracted levels for `payloads.plugin.Frame.sky_colour`, or None if the image has no whole block.
+    """
     height, width = (side // 2 for side in image.shape)
     if not (height and width):
-        return
-    margin = _find_empty_blocks(image[: 2 * height, : 2 * width])
+        return None
     n_rows, n_columns = max(1, height // CELL_PX), max(1, width // CELL_PX)
     rows = np.zeros((2, n_rows, 2 * width), np.float32)
     _average_rows(image, rows)
@@ -91,9 +107,17 @@ def equalise_colour_levels(image: NDArray[np.float32]) -> None:
     mean_level = np.mean(sky_levels, axis=0, dtype=np.float32)
     for plane, sky_level in zip(colour_planes, sky_levels, strict=True):
         plane[...] = cv2.resize(sky_level - mean_level, (width, n_rows), interpolation=cv2.INTER_LINEAR)
-    _subtract_rows(image, rows)
-    if margin is not None:
-        image[: 2 * height, : 2 * width][margin] = 0.0
+    _subtract_levels(image, rows)
+    return rows
+
+
+def with_sky_colour(frame: Frame) -> Frame:
+    """Return a frame as it is written to a file: a copy with the colours that ``isr`` has subtracted, if it has."""
+    if frame.sky_colour is None or frame.image is None:
+        return frame
+    image = frame.image.copy()
+    _subtract_levels(image, -frame.sky_colour)
+    return replace(frame, image=image, sky_colour=None, applied=[step for step in frame.applied if step != COLOUR_STEP])
 
 
 def make_grey(image: NDArray[np.float32]) -> NDArray[np.float32]:

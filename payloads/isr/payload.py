@@ -23,7 +23,7 @@ from payloads.isr.amp_metrics import measure_amps
 from payloads.isr.assemble import detector_variant_for_raw
 from payloads.isr.calib_review import CalibReview
 from payloads.isr.colour_filters import names_colour_filters, shows_colour_filters
-from payloads.isr.colours import equalise_colour_levels
+from payloads.isr.colours import COLOUR_STEP, equalise_colour_levels
 from payloads.isr.config import IsrConfig
 from payloads.isr.corrections import IsrInputsBuilder
 from payloads.isr.cosmic_rays import find_cosmic_rays
@@ -167,8 +167,8 @@ class Isr:
         """Apply the optional steps, and put the planes and their metrics into the frame."""
         frame.unit = "electron" if self.config.gain else "ADU"
         if frame.has_colour_filters and not frame.info.image_type.is_calibration:
-            equalise_colour_levels(planes.image)  # the means of the blocks stay the same
-            frame.applied.append("colours")
+            frame.sky_colour = equalise_colour_levels(planes.image)  # The means of the blocks stay the same.
+            frame.applied.append(COLOUR_STEP)
         apply_optional_steps(frame, inputs, planes, self.config, buffers.scratch, excluded=excluded)
         frame.image, frame.mask, frame.variance = planes.image, planes.mask, planes.variance
         frame.binned = planes.binned

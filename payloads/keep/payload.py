@@ -42,10 +42,11 @@ class KeepCalibrated:
         PayloadError
             Raised if no earlier payload has made an image with mask and variance.
         """
-        from payloads.keep.calibrated import (
-            write_calibrated,  # imported late, so that `make_header_cards` does not need astropy
-        )
+        # These are imported late, so that `make_header_cards` needs neither astropy nor numba.
+        from payloads.isr.colours import with_sky_colour
+        from payloads.keep.calibrated import write_calibrated
 
+        files, frame = frame.files, with_sky_colour(frame)
         if frame.image is None or frame.mask is None or frame.variance is None:
             raise PayloadError("keep_calibrated needs a calibrated image with mask and variance: put it after isr")
         data = write_calibrated(
@@ -55,7 +56,7 @@ class KeepCalibrated:
             header_cards=make_header_cards(frame),
             noise_fraction=self.config.noise_fraction,
         )
-        frame.files["calibrated"] = ProductFile(data, EXTENSION, "application/fits")
+        files["calibrated"] = ProductFile(data, EXTENSION, "application/fits")
 
 
 def make_header_cards(frame: Frame) -> dict[str, Any]:
@@ -75,6 +76,7 @@ def make_header_cards(frame: Frame) -> dict[str, Any]:
         "DEC": (info.dec_deg, "[deg]"),
         "ROTPA": (info.rotator_angle_deg, "[deg]"),
         "BUNIT": frame.unit,
+        "COLOURS": (frame.has_colour_filters or None, "the sensor has colour filters"),
         "APPLIED": (",".join(frame.applied), "corrections, in order"),
         "CALIBS": json.dumps(dict(sorted(frame.calib_ids.items()))),
     }

@@ -95,6 +95,7 @@ def _encode_exposure(
                 pipeline=result.pipeline,
                 correction=ProcessingStage.POST_ISR,
                 has_variance=Plane.VARIANCE in planes,
+                is_for_file=True,
                 target=Path(folder) / "image",
             )
             try:

@@ -235,13 +235,14 @@ def open_calibs(data: Path) -> Any:
 
 def _write_images(run: Any, folder: Path, results: "ResultsStore | None", *, force: bool) -> dict[str, str]:
     """Write the image, mask, variance and the payloads' files. Return their paths."""
+    from payloads.isr.colours import with_sky_colour
     from payloads.mask import MASK_PLANES
     from rapid.display.images.fits_cards import describe_frame
     from rapid.display.images.fits_file import OWN_FILE_PATTERN, FitsCcd, Plane, add_zero_point
     from rapid.display.images.wcs import WcsSources, fit_tangent_plane_wcs
     from rapid.stores.calibs.flat_levels import find_flat_scale
 
-    frame, result = run.frame, run.result
+    frame, result = with_sky_colour(run.frame), run.result
     stem = f"{result.exposure}_{result.detector_name}_{result.pipeline}"
     paths_by_name: dict[str, str] = {}
     # The payloads' files have no mark of their own, so the image beside them shows that they are ours.

@@ -65,7 +65,7 @@ def fits_routes(service: ImageService) -> APIRouter:
     ) -> Response:
         """Return the image at full resolution with its WCS, and the mask as an extension."""
         source = await service.input_finder.get(exposure_id, detector, pipeline)
-        task = await service.make_image_task(source, correction)
+        task = (await service.make_image_task(source, correction)).for_file()
         await cache.get(task)  # Raise any error before the response starts.
         view = await service.archive.exposure(exposure_id)
         chunks = stream_ccd(view, source, task, [Plane.IMAGE, Plane.MASK], is_alone=True)
@@ -89,7 +89,7 @@ def fits_routes(service: ImageService) -> APIRouter:
                 task = await service.make_image_task(
                     await service.input_finder.with_current_uri(source), ProcessingStage.POST_ISR
                 )
-                task = task.with_variance() if variance else task
+                task = (task.with_variance() if variance else task).for_file()
                 await cache.get(task)
             except RapidError as error:
                 failures[source.detector] = error

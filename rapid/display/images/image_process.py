@@ -25,6 +25,7 @@ from payloads.focal_plane.mosaic import BINNING
 from payloads.focal_plane.stretch import choose_stretch
 from payloads.gaussian import MAD_TO_SIGMA
 from payloads.isr.assemble import bin_image
+from payloads.isr.colours import with_sky_colour
 from payloads.kernel import watch_compilations
 from payloads.mask import MASK_PLANES
 from payloads.plugin import Frame, Payload
@@ -107,6 +108,9 @@ class ImageMaker:
             pixels, segments = read_raw_image(frame, has_overscans=task.correction is ProcessingStage.UNTRIMMED)
         else:
             pixels, segments = self._process_to_stage(frame, task), []
+        if task.is_for_file and task.correction.has_own_sky and frame.sky_colour is not None:
+            frame = with_sky_colour(frame)
+            pixels = frame.assembled("isr")
         _write_image_files(task.target, pixels, frame.mask)
         if task.has_variance:
             variance = np.full_like(pixels, np.nan) if frame.variance is None else frame.variance

@@ -44,6 +44,11 @@ class ProcessingStage(StrEnum):
         return self in {ProcessingStage.CALIBRATED, ProcessingStage.CALIBRATED_TEMPLATE}
 
     @property
+    def has_own_sky(self) -> bool:
+        """Whether the image is the exposure's own, and its sky has not been subtracted."""
+        return not self.is_calibrated and self is not ProcessingStage.TEMPLATE
+
+    @property
     def is_raw(self) -> bool:
         """Whether the image has the raw counts in ADU."""
         return self in {ProcessingStage.UNTRIMMED, ProcessingStage.RAW}
@@ -79,6 +84,13 @@ class ImageTask(FrozenModel):
     has_pixels: bool = Field(default=True, description="False to read only the layout of the raw's segments.")
     target: Path = Field(default=Path(), description="New folder for its files; the cache chooses it.")
     has_variance: bool = False
+    is_for_file: bool = Field(
+        default=False, description="A file has a colour sensor's sky in colour, and the viewer in grey."
+    )
+
+    def for_file(self) -> "ImageTask":
+        """Return the task whose image is written to a FITS file."""
+        return self.model_copy(update={"is_for_file": True})
 
     def with_variance(self) -> "ImageTask":
         """Return the task that also keeps the variance, which needs nearly twice the space."""

@@ -76,3 +76,28 @@ def test_an_exposure_is_one_level_file_that_its_sections_put_together(tmp_path):
         True,
         False,
     )
+
+
+def test_the_files_of_a_colour_sensor_keep_the_colours_of_the_sky_and_of_a_nebula(tmp_path):
+    system, rng, raw = open_installation(tmp_path, "Traced"), np.random.default_rng(0), tmp_path / "raws" / "sky.fits"
+    rig = Rig((0.0, 0.0), side_px=400, n_stars=40)
+    sky = rig.trace(0.0, 2.0, np.ones_like, rng)
+    sky[::2, ::2] += 400 + 300 * np.exp(-(np.linspace(-2, 2, 200) ** 2))
+    sky[1::2, 1::2] -= 150
+    rig.write(raw, 0, sky, rng, BAYERPAT="RGGB")
+    assert run_rapid("camera", "new", raw, cwd=tmp_path / "cameras").returncode == 0
+    path = tmp_path / "sky.fits"
+
+    with system.running(popen=ForkedProcess) as url:
+        wait_until(lambda: not run_rapid("export", "sky.fits", "-o", path, env=system.environment).returncode)
+        address = f"{url}/api/exposures/{fits.getval(path, 'EXPID')}"
+        sent = [
+            httpx.get(f"{address}/{name}", timeout=120).content for name in ("image.fits", "detectors/0/image.fits")
+        ]
+    lines = system.rapid("process", raw, "--write-images", tmp_path / "out")
+    written = json.loads(lines.splitlines()[0])["products"]["image"]
+
+    for file in (path, written, *map(io.BytesIO, sent)):
+        pixels, header = fits.getdata(file, header=True)
+        assert np.std(pixels - fits.getdata(raw)) < 10  # A few pixels are interpolated.
+        assert (header["BAYERPAT"], "colours" in header["APPLIED"]) == ("RGGB", False)
