@@ -143,7 +143,9 @@ def find_sharp_level(log_fwhms: Array) -> float:
         usual = median
 
 
-def find_clear_level(dimming_mag: Array, error_mag: Array, *, latest_mag: float = math.nan) -> Baseline | None:
+def find_clear_level(
+    dimming_mag: Array, error_mag: Array, *, own_mag: float = math.nan, n_earlier: int | None = None
+) -> Baseline | None:
     """Return the clear-sky dimming: the lowest dimming that the exposures agree on [mag]; None without any value.
 
     Cloud is not steady, and does not return to the same extinction. A steady level therefore outweighs a few brighter
@@ -151,8 +153,11 @@ def find_clear_level(dimming_mag: Array, error_mag: Array, *, latest_mag: float 
 
     Parameters
     ----------
-    latest_mag
+    own_mag
         The exposure that is being judged. It can confirm a steady level, but is not a part of the result.
+    n_earlier
+        The number of the others that precede it; None for all. Until the brighter exposures begin, a steady level holds
+        for fainter exposures as it does for its own.
 
     Examples
     --------
@@ -166,22 +171,26 @@ def find_clear_level(dimming_mag: Array, error_mag: Array, *, latest_mag: float 
         return None
 
     # Imprecise measurements are left out, because one may be far too bright. The accepted range grows with the noise.
-    precise = dimming_mag[error_mag <= max(2.0 * typical_error, CLEAR_WIDTH_MAG / 2)]
+    is_precise = error_mag <= max(2.0 * typical_error, CLEAR_WIDTH_MAG / 2)
+    precise = dimming_mag[is_precise]
     width = max(CLEAR_WIDTH_MAG, 3.0 * typical_error)
     ordered = list_measured(np.sort(precise))
 
     brightest = ordered[0]
     for brighter, fainter in pairwise(ordered[: MAX_BRIGHT_OUTLIERS + 1]):
         is_gap = fainter > brighter + width
-        if is_gap and _is_outweighed(np.append(precise, latest_mag), brighter, width):
+        if is_gap and _is_outweighed(np.append(precise, own_mag), brighter, width, int(is_precise[:n_earlier].sum())):
             brightest = fainter
 
     clear = [value for value in ordered if brightest <= value <= brightest + width]
     return Baseline(value=statistics.median(clear), scatter=float(np.std(clear)), n=len(clear))
 
 
-def _is_outweighed(series: Array, bright: float, width: float) -> bool:
-    """Return whether a steady level outweighs the values up to ``bright`` in a time series of dimmings."""
+def _is_outweighed(series: Array, bright: float, width: float, n_earlier: int) -> bool:
+    """Return whether a steady level outweighs the values up to ``bright`` in a time series of dimmings.
+
+    The last value is that of the judged exposure, which ``n_earlier`` of the others precede.
+    """
     outliers = np.flatnonzero(series <= bright)
 
     # Each of the other values is tried as the bright end of a level, in a row of its own.
@@ -193,5 +202,7 @@ def _is_outweighed(series: Array, bright: float, width: float) -> bool:
 
     is_seen_before = is_at_level[:, : outliers[0]].any(axis=1)
     is_seen_after = is_at_level[:, outliers[-1] :].any(axis=1)
+    if n_earlier <= outliers[0]:
+        is_seen_after |= series[-1] >= levels[:, 0]
     is_majority = n_at_level > len(outliers) + 1
     return bool((is_seen_before & is_seen_after & is_majority).any())

@@ -12,6 +12,7 @@ from typing import Any
 import numpy as np
 
 from payloads.quantiles import median
+from payloads.verdict.estimators import MAX_GOOD_FWHM_RATIO
 from payloads.verdict.features.areas import MIN_VIGNETTED_FLUX
 from payloads.verdict.features.faded_stars import find_faded_stars
 from payloads.verdict.features.inputs import DetectorLike, ReferenceExposure, finite_median, read_column
@@ -136,10 +137,9 @@ def measure_against_references(
             if is_comparable and dimming.value > -MAX_BRIGHTENING_MAG:
                 min_unchanged_flux = MIN_VIGNETTED_FLUX if is_vignetted else 1.0
                 rows = comparison.compare_by_area(min_unchanged_flux=min_unchanged_flux)
-            faded = None
-            if is_comparable and not is_vignetted:
-                earlier_psf = reference.features.psf
-                fwhm_ratio = psf.fwhm_px / earlier_psf.fwhm_px if psf and earlier_psf else 1.0
+            faded, earlier_psf = None, reference.features.psf
+            fwhm_ratio = psf.fwhm_px / earlier_psf.fwhm_px if psf and earlier_psf else 1.0
+            if is_comparable and not is_vignetted and not _is_refocused(setup, reference.features.setup, fwhm_ratio):
                 faded = find_faded_stars(*comparison.compare_cores(dimming.value), fwhm_ratio=fwhm_ratio)
             error = math.hypot(dimming.error, VIGNETTING_ERROR_MAG * is_vignetted)
             photometry = tie_to_reference(Estimate(value=dimming.value, error=error), reference, setup, psf)
@@ -169,6 +169,12 @@ def measure_against_references(
         n_known,
         is_recognised=False if is_wrong_field else None,
     )
+
+
+def _is_refocused(setup: ExposureSetup, earlier: ExposureSetup, fwhm_ratio: float) -> bool:
+    """Return whether the focuser has made the stars much sharper. In a tilted field, it has then widened some of them."""
+    positions = {setup.focus_position_mm, earlier.focus_position_mm} - {None}
+    return len(positions) == 2 and fwhm_ratio < 1.0 / MAX_GOOD_FWHM_RATIO
 
 
 def _keep_sound(reference: ReferenceExposure, camera: Camera) -> ReferenceExposure:

@@ -116,6 +116,8 @@ def find_faded_stars(signals: Signals) -> Finding | None:
     """Find that some stars have faded since an earlier exposure of the field, even if they form no region."""
     if (faded := signals.features.photometry.faded if signals.features.photometry else None) is None:
         return None
+    if signals.focus.sweep is not None:  # Each position puts another part of a tilted field into focus.
+        return None
     if not (deviation := signals.usual.deviation(BaselineQuantity.FADED, error=faded.loss.error)).is_significant:
         return None
     variant = "on_target" if faded.loss.value < deviation.value else "some"

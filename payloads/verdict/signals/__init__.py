@@ -71,9 +71,9 @@ class Signals:
         self.features = night.features
         self.usual = UsualValues(night, self.thresholds)
         self.sky = SkySignals(night, self.usual)
-        self.field = FieldSignals(night, self.usual, self.sky, self.thresholds)
-        self.light = LightSignals(night, self.sky, self.field, self.thresholds)
         self.focus = FocusSignals(night, on_fwhm)
+        self.field = FieldSignals(night, self.usual, self.sky, self.focus, self.thresholds)
+        self.light = LightSignals(night, self.sky, self.field, self.thresholds)
         self.blur = BlurSignals(night, self.usual, self.field, self.focus, on_fwhm)
 
         self.factors = self._measure_factors()

@@ -11,6 +11,7 @@ from payloads.verdict.features.models import Region, RegionKind
 from payloads.verdict.optics import has_optical_design
 from payloads.verdict.peers import NightTable
 from payloads.verdict.requirements import Thresholds
+from payloads.verdict.signals.focus import FocusSignals
 from payloads.verdict.signals.sky import SkySignals
 from payloads.verdict.signals.usual import UsualValues
 from rapid.base.runtime.numbers import clamp
@@ -35,8 +36,11 @@ class FieldSignals:
         The fraction of the expected field that is neither a missing or faulty CCD nor a faulty amplifier.
     """
 
-    def __init__(self, night: NightTable, usual: UsualValues, sky: SkySignals, thresholds: Thresholds) -> None:
+    def __init__(
+        self, night: NightTable, usual: UsualValues, sky: SkySignals, focus: FocusSignals, thresholds: Thresholds
+    ) -> None:
         self._night = night
+        self._focus = focus
         self._usual = usual
         self._sky = sky
         self._thresholds = thresholds
@@ -69,8 +73,11 @@ class FieldSignals:
         if not deviation.is_significant or may_be_seeing:
             return False
 
-        if kind is RegionKind.BLURRED:  # Unknown optics may always be blurred at the edge, so a baseline is needed.
-            return deviation.n > 0 or has_optical_design(self._night.features.setup.camera)
+        if kind is RegionKind.BLURRED:
+            # Unknown optics may always be blurred at the edge, so a baseline is needed. A sweep has none, because each
+            # of its positions puts another part of a tilted or curved field into focus.
+            has_baseline = deviation.n > 0 or has_optical_design(self._night.features.setup.camera)
+            return has_baseline and self._focus.sweep is None
         if kind is RegionKind.SHADOW:  # The sky around an extended target looks like a shadow, but does not change.
             return self._sky.uneven_change is None or self._sky.uneven_change.is_darker
         return kind is not RegionKind.GLOW or self._is_stray_light(region)

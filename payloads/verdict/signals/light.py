@@ -92,7 +92,8 @@ class LightSignals:
         if self.has_catalogue:
             return self._learn_throughput(values, errors)
 
-        level = find_clear_level(values, errors, latest_mag=self._night.own(table.dimming_mag))
+        n_earlier = int(np.count_nonzero(intact & self._night.peers.earlier))
+        level = find_clear_level(values, errors, own_mag=self._night.own(table.dimming_mag), n_earlier=n_earlier)
         return level and _with_clear_scatter(level)
 
     def _learn_throughput(self, values: Array, errors: Array) -> Baseline:

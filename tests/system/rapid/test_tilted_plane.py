@@ -71,3 +71,21 @@ def test_only_an_elongation_that_the_whole_field_shares_is_a_motion(tmp_path, fi
     for row in json.loads(run_rapid("judge", tmp_path, "--json", "--workers", "1", cwd=tmp_path).stdout):
         assert row["cause_kind"] == cause, row["cause"]
         assert row["ellipticity"] > 0.3
+
+
+def test_the_uneven_widths_of_a_tilted_sweep_are_no_fault_during_it_or_afterwards(tmp_path):
+    rng, (y, x) = np.random.default_rng(3), np.mgrid[:600, :600]
+    stars = np.column_stack((rng.uniform(8, 592, (120, 2)), 10 ** rng.uniform(3.8, 5.2, 120)))
+    for number, position in enumerate([*range(-240, 241, 60), 0, 0, 0]):
+        image = np.full((600, 600), 300.0)
+        for x0, y0, flux in stars:
+            variance = 2.1 + (0.015 * (position - 0.43 * (x0 - 300) - 0.27 * (y0 - 300))) ** 2
+            near = np.s_[max(int(y0) - 30, 0) : int(y0) + 30, max(int(x0) - 30, 0) : int(x0) + 30]
+            squared_distance = (x[near] - x0) ** 2 + (y[near] - y0) ** 2
+            image[near] += flux / (2 * np.pi * variance) * np.exp(-squared_distance / (2 * variance))
+        Rig((0.0, 0.0)).write(tmp_path / f"sweep_{number:02d}.fits", number, image, rng, FOCUSPOS=5000 + position)
+
+    rows = json.loads(run_rapid("judge", tmp_path, "--json", "--workers", "1", cwd=tmp_path).stdout)
+    kinds = [{cause["kind"] for cause in row["verdict"]["causes"] if cause["is_significant"]} for row in rows]
+    assert kinds == [{"deliberate_defocus"}] * 9 + [set()] * 3
+    assert [row["grade"] for row in rows[3:6] + rows[9:]] == ["good"] * 6

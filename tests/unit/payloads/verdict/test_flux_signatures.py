@@ -71,3 +71,11 @@ def test_one_bright_exposure_stays_overruled_while_the_sky_slowly_clears():
     dimming = [0.0, *[1.0] * 10, 0.97, 0.93, 0.9, 0.86, 0.83]
     verdicts = list(judge_records([make_features(index, dimming=value) for index, value in enumerate(dimming)]))
     assert [reported(verdict) for verdict in verdicts[11:]] == [[]] * 5
+
+
+def test_a_later_bright_exposure_changes_the_cloud_of_an_earlier_one_no_more_than_its_clear_neighbours():
+    dimming = [0.0] * 5 + [1.5, 0.0, 0.0, -0.27]
+    records = [make_features(index, dimming=value) for index, value in enumerate(dimming)]
+    verdicts = list(judge_records(records, with_hindsight=True))
+    assert [reported(verdict) for verdict in verdicts[:8]] == [[]] * 5 + [["clouds"]] + [[]] * 2
+    assert verdicts[5].causes[0].size == pytest.approx(1.5, abs=0.01)
