@@ -15,6 +15,8 @@ Array = NDArray[np.float64]
 AREAS_PER_SIDE = 4
 """Areas along each side of a CCD."""
 N_AREAS = AREAS_PER_SIDE**2
+MIN_SCENERY_FRACTION = 1 / 3
+"""Fraction of the field in diffuse light from which the edges of clouds, trees or spectra can pass for a few stars."""
 MIN_STARS_PER_AREA = 3
 """Minimum number of stars for the flux or FWHM of an area."""
 MIN_DETECTABLE_SNR = 30.0

@@ -9,6 +9,7 @@ from numpy.typing import NDArray
 
 from payloads.gaussian import MAX_HIT_FWHM_PX, SIGMA_TO_FWHM
 from payloads.plugin import Frame, Metric, ProductFile
+from payloads.quality.area_grid import MIN_SCENERY_FRACTION
 from payloads.quality.areas import MeasuredImage, measure_areas
 from payloads.quality.bands import find_band, standardise_fwhm
 from payloads.quality.blank import is_blank
@@ -21,6 +22,7 @@ from payloads.quality.metrics import PSF_METRICS, psf_metrics, sky_metrics, star
 from payloads.quality.overview import make_overview, measure_extended_fraction
 from payloads.quality.photometry import MAG_PER_LN, measure_half_flux_radius
 from payloads.quality.psf_regions import MAX_CCDS_WITH_REGIONS, find_shape_pattern, measure_regions, read_region_samples
+from payloads.quality.rings import DefocusedStars
 from payloads.quality.sky import SkyBackground, SkyWorkspace, choose_bin_factor
 from payloads.quality.spectra import looks_like_spectrum
 from payloads.quality.star_size_probe import FACTORS, ProbedStars, probe_stars
@@ -244,6 +246,12 @@ def _draw_cutouts(frame: Frame, quality: QualityResult, fwhm_arcsec: Metric) -> 
     return {"cutouts": ProductFile(cutouts, "pgm", "image/x-portable-graymap")}
 
 
+def _is_ring_in_scenery(rings: DefocusedStars, extended_fraction: float | None, *, n_pixels: int) -> bool:
+    """Return whether the only ring lies amid other diffuse light, so that it may be the edge of a cloud or a tree."""
+    own_fraction = (2.0 * (rings.diameter_px or 0.0)) ** 2 / n_pixels  # This includes its halo.
+    return rings.n == 1 and (extended_fraction or 0.0) - own_fraction >= MIN_SCENERY_FRACTION
+
+
 def _measure_appearance(quality: QualityResult, frame: Frame, scale_arcsec: float) -> tuple[dict[str, Metric], Streaks]:
     """Return the metrics of rings, trails, double images, streaks and targets, and the streaks themselves."""
     sky, sources, morphology = quality.sky, quality.sources, quality.morphology
@@ -260,11 +268,14 @@ def _measure_appearance(quality: QualityResult, frame: Frame, scale_arcsec: floa
     if long_trails := find_long_trails(streaks.lines, certain_stars, overview, image, drift_px=drift_px):
         morphology, streaks = replace(morphology, trails=long_trails), Streaks()
 
+    extended_fraction = measure_extended_fraction(overview, sky)
+    if _is_ring_in_scenery(morphology.rings, extended_fraction, n_pixels=image.size):
+        morphology = replace(morphology, rings=DefocusedStars())
+
     metrics = morphology.to_metrics(scale_arcsec)
     metrics |= measure_displaced_flux(quality, image, mask, scale_arcsec=scale_arcsec)
     metrics |= measure_telescope_motion(sources, scale_arcsec=scale_arcsec, morphology=morphology, mask=mask)
 
-    extended_fraction = measure_extended_fraction(overview, sky)
     metrics |= {"n_streaks": streaks.n, "extended_fraction": extended_fraction}
     metrics["is_blank"] = is_blank(
         quality,

@@ -38,7 +38,7 @@ class Peers(NamedTuple):
     same_calibs
         The exposures to which the same kinds of calibs were applied.
     undimmed
-        The exposures whose stars are not clearly fainter than those of this one.
+        The exposures whose stars are not clearly fainter than those of this one, in view of the errors of both.
     repeats
         The night's undimmed exposures with the same setup, field, length and calibs.
     recent
@@ -119,7 +119,8 @@ class NightTable:
         longer_s, shorter_s = np.maximum(times_s, time_s), np.minimum(times_s, time_s)
         equal_length = longer_s <= EQUAL_TIME_RATIO * shorter_s
         same_calibs = table.corrections == self.own(table.corrections)
-        undimmed = ~(same_system & (table.dimming_mag > self.own(table.dimming_mag) + CLEARLY_FAINTER_MAG))
+        margin_mag = CLEARLY_FAINTER_MAG + 2.0 * np.hypot(table.dimming_error_mag, self.own(table.dimming_error_mag))
+        undimmed = ~(same_system & (table.dimming_mag > self.own(table.dimming_mag) + margin_mag))
         repeats = tonight & same_setup & same_field & equal_length & same_calibs & undimmed
         return Peers(
             earlier=earlier,

@@ -1,5 +1,6 @@
 """The rules for stars that are missing, or that are not the known ones."""
 
+from payloads.quality.area_grid import MIN_STARS_PER_AREA
 from payloads.verdict.causes import CauseKind
 from payloads.verdict.estimators import MAX_GOOD_FWHM_RATIO
 from payloads.verdict.features.models import RegionKind
@@ -35,7 +36,9 @@ def find_missing_stars(signals: Signals) -> Finding | None:
     """Find that known stars are absent from a part of the field, or that too few are left to recognise it."""
     sources, counts = signals.features.sources, signals.counts
     has_only_remains = counts.has_lost_light and not counts.is_starless and signals.light.extinction is None
-    if has_only_remains or counts.has_lost_most_stars:
+    # A count also changes with the measurement. It is the last resort, if too few stars match to look for each known one.
+    is_compared = signals.light.extinction is not None and sources is not None and sources.n_stars >= MIN_STARS_PER_AREA
+    if has_only_remains or (not is_compared and counts.has_lost_most_stars):
         return _count_stars(signals, "field")
     if sources is None or sources.is_recognised or signals.light.extinction or not counts.has_enough_ccds:
         return find_region(signals, RegionKind.STARLESS, "region")
@@ -50,6 +53,7 @@ def find_flat(signals: Signals) -> Finding | None:
         return None
     is_bright = sky.level_e >= max(FLAT_LEVEL_E, FLAT_SIGNAL_TO_NOISE * (sky.noise_e or 0.0))
     has_shapes = max(sources.ring_fraction, sources.trail_fraction, sources.displaced_fraction) > 0
+    has_shapes |= counts.has_scenery
     is_smooth = not has_shapes and sources.n_sources <= MAX_FLAT_DETECTIONS * signals.features.electronics.n_results
     is_flat = is_bright and is_smooth and counts.has_enough_ccds and not counts.continues_series
     return _count_stars(signals, "flat", level=sky.level_e) if is_flat else None

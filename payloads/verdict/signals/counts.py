@@ -5,6 +5,7 @@ from functools import cached_property
 
 import numpy as np
 
+from payloads.quality.area_grid import MIN_SCENERY_FRACTION
 from payloads.verdict.baselines import BaselineQuantity
 from payloads.verdict.estimators import (
     MIN_BASELINE_EXPOSURES,
@@ -28,8 +29,6 @@ UNMATCHED_STAR_FRACTION = 0.5
 are found."""
 MIN_RESULT_FRACTION = 1 / 3
 """Minimum fraction of the CCDs that must have a result before missing stars count."""
-MIN_SCENERY_FRACTION = 1 / 3
-"""Fraction of the field in diffuse light from which the edges of clouds, trees or spectra can pass for a few stars."""
 MIN_DEEP_SKY_E = 30.0
 """Level of a dark sky above which an exposure is long enough to show stars in any field [electron]."""
 

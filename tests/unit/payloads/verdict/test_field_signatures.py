@@ -92,15 +92,19 @@ def test_with_guessed_electronics_an_amplifier_is_noisy_only_if_it_was_quiet_bef
     )
 
 
+MOST_STARS = {"loss": {"value": 0.8, "error": 0.03}, "extent": 1.0, "unusable": 0.8}
+
+
 @pytest.mark.parametrize(
     ("fields", "kinds"),
     [
-        pytest.param({}, ["stars_missing"], id="the others are unchanged"),
+        pytest.param({}, [], id="no known star is missing"),
+        pytest.param({"regions": {"starless": MOST_STARS}}, ["stars_missing"], id="known stars are missing"),
         pytest.param({"dimming": 1.5}, ["clouds"], id="the others are fainter"),
         pytest.param({"fwhm": 5.2}, ["blur"], id="the others are wider"),
     ],
 )
-def test_the_loss_of_most_stars_of_a_recognised_field_is_reported(fields, kinds):
+def test_the_matched_stars_of_a_recognised_field_decide_and_not_their_number(fields, kinds):
     series = make_steady_series(sources={"n_star_like": 30, "n_stars": 12, "is_recognised": True})
     last = make_features(12, sources={"n_star_like": 5, "n_stars": 3, "is_recognised": True}, **fields)
     assert reported(judge_last([*series, last])) == kinds
