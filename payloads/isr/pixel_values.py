@@ -21,6 +21,8 @@ from rapid.definitions.exposure.xisf_files import FULL_SCALE_ADU
 
 SAMPLE_STEP = 7
 """Step between the rows and columns that are sampled."""
+N_LEVEL_SAMPLES = 65_536
+"""Number of pixels that suffice for the level of a large image. They give it to 0.5 % of the noise."""
 MAX_FRACTION = 4.0
 """Highest value of an image in fractions of the full range. A flat raises saturated pixels in dark corners above 1."""
 
@@ -59,8 +61,9 @@ def interpret_level(inputs: IsrInputs, counts: NDArray[Any], frame: Frame) -> Is
     if inputs.layout.serial_columns is not None:
         return inputs  # The zero level is measured.
 
-    sample = np.asarray(counts[..., ::SAMPLE_STEP, ::SAMPLE_STEP], dtype=np.float64)
-    neighbours = counts[..., ::SAMPLE_STEP, 2::SAMPLE_STEP]  # On a colour sensor, these have the same colour.
+    step = max(SAMPLE_STEP, math.isqrt(counts.size // N_LEVEL_SAMPLES) | 1)  # It is odd, so that all colours count.
+    sample = np.asarray(counts[..., ::step, ::step], dtype=np.float64)
+    neighbours = counts[..., ::step, 2::step]  # On a colour sensor, these have the same colour.
     steps = np.abs(sample[..., : neighbours.shape[-1]] - neighbours)
     gain = float(inputs.gain.mean())
     noise = gain * MAD_TO_SIGMA * percentiles(steps, 50.0)[0] / math.sqrt(2.0)

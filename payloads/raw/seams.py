@@ -26,9 +26,9 @@ SHARP_ROWS, LASTING_ROWS = 7, 41
 MIN_SEAM_RATIO = 2.5
 """Minimum height of a seam relative to every other step. Intact real frames reach 1.5 to 2."""
 PREVIEW_BINNING, MIN_PREVIEW_RATIO = 4, 1.5
-"""A small image is searched only if its binned copy has a step of this relative height."""
+"""An image is searched only if its binned copy has a step of this relative height."""
 PREVIEW_SIDES_PX = (400, 2100)
-"""Range of the sides of such images. In larger ones, binning all pixels would cost more than searching the samples."""
+"""The smallest side of an image that is worth that copy, and the largest of one whose pixels are all binned."""
 
 
 def _find_medians(values: NDArray[np.float32]) -> NDArray[np.float32]:
@@ -74,14 +74,25 @@ def find_seam(counts: NDArray[Any], *, binning: int = 1, min_ratio: float = MIN_
     return int(rows[index]) if is_inside and steps[index] > min_ratio * others.max() else None
 
 
+def _bin_sampled_columns(counts: NDArray[Any]) -> NDArray[Any]:
+    """Return a sample of the columns, with the rows binned."""
+    columns = np.linspace(0, counts.shape[1] - 1, N_SEGMENTS * N_SEGMENT_SAMPLES).astype(np.intp)
+    size = (len(counts) // PREVIEW_BINNING, len(columns))
+    return cv2.resize(_copy_columns(counts, columns), size, interpolation=cv2.INTER_AREA).T
+
+
 def may_have_seam(counts: NDArray[Any]) -> bool:
     """Return False if a binned copy of an image shows that it has no seam in either direction."""
-    if not all(PREVIEW_SIDES_PX[0] <= side <= PREVIEW_SIDES_PX[1] for side in counts.shape):
+    if min(counts.shape) < PREVIEW_SIDES_PX[0]:
         return True
     height, width = (side // PREVIEW_BINNING for side in counts.shape)
-    whole_blocks = counts[: height * PREVIEW_BINNING, : width * PREVIEW_BINNING].astype(np.float32)
-    preview = cv2.resize(whole_blocks, (width, height), interpolation=cv2.INTER_AREA)
-    return any(find_seam(image, binning=PREVIEW_BINNING, min_ratio=MIN_PREVIEW_RATIO) for image in (preview, preview.T))
+    whole_blocks = counts[: height * PREVIEW_BINNING, : width * PREVIEW_BINNING]
+    if max(counts.shape) <= PREVIEW_SIDES_PX[1]:
+        preview = cv2.resize(whole_blocks.astype(np.float32), (width, height), interpolation=cv2.INTER_AREA)
+        previews = preview, preview.T
+    else:
+        previews = _bin_sampled_columns(whole_blocks), _bin_sampled_columns(whole_blocks.T)
+    return any(find_seam(image, binning=PREVIEW_BINNING, min_ratio=MIN_PREVIEW_RATIO) for image in previews)
 
 
 def measure_seams(raw: bytes, detector: Detector) -> dict[str, Metric]:

@@ -126,8 +126,10 @@ def test_a_seam_is_found_where_the_edges_meet(n_rows):
     assert find_seam(np.roll(expose(STARS + 0.05 * Y), n_rows, axis=0)) == pytest.approx(n_rows, abs=4)
 
 
+@pytest.mark.parametrize("max_side_px", [2100, 500], ids=["all pixels binned", "sampled columns binned"])
 @pytest.mark.parametrize("axis", [0, 1])
-def test_the_preview_rules_out_intact_images_and_no_seam_that_the_search_finds(axis):
+def test_the_preview_rules_out_intact_images_and_no_seam_that_the_search_finds(axis, max_side_px, monkeypatch):
+    monkeypatch.setattr("payloads.raw.seams.PREVIEW_SIDES_PX", (400, max_side_px))
     intact = [expose(STARS + slope * (Y, X)[axis]) for slope in np.geomspace(0.002, 0.2, 10)]
     exchanged = [np.roll(image, 100 + 40 * index, axis=axis) for index, image in enumerate(intact)]
     found = [image for image in exchanged if find_seam(np.moveaxis(image, axis, 0))]
