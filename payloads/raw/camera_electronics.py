@@ -36,7 +36,7 @@ _NOISE_KEYS = (
 )
 _SATURATION_KEYS = ("SATURATE", "SATURATA", "SATLEVEL", "MAXLIN", "SATURATI", "SATUR", "FULLWELL")
 DEFAULT_NOISE_E = 5.0
-MAX_SECTION_PIXELS = 4096 * 4096
+MAX_SECTION_PIXELS = 2048 * 2048
 """Number of pixels beyond which a measurement would only cost more memory."""
 
 MIN_NOISE_PIXELS = 500
@@ -142,17 +142,16 @@ def measure_gain(flats: Sequence[FitsStructure], biases: Sequence[FitsStructure]
     """
     if amp.overscan is None and amp.overscan_rows is None and not biases:
         return None
-    images = [read_middle_plane(raw, raw.images[0]) for raw in flats]
+
+    def read_section(raw: FitsStructure, section: Section) -> NDArray[np.float64]:
+        return _extract_section(read_middle_plane(raw, raw.images[0]), section)
+
     overscan = amp.overscan or amp.overscan_rows
-    bias_pixels = (
-        _extract_section(images[0], overscan)
-        if overscan
-        else _extract_section(read_middle_plane(biases[0], biases[0].images[0]), amp.data)[::2, ::2]
-    )
+    bias_pixels = read_section(flats[0], overscan) if overscan else read_section(biases[0], amp.data)[::2, ::2]
     bias_statistics = kernels.clipped_statistics(bias_pixels.ravel())
     if bias_statistics is None:
         return None
-    first_flat, second_flat = (_extract_section(image, amp.data)[::2, ::2] - bias_statistics[1] for image in images)
+    first_flat, second_flat = (read_section(raw, amp.data)[::2, ::2] - bias_statistics[1] for raw in flats)
     first_level, second_level = float(np.nanmedian(first_flat)), float(np.nanmedian(second_flat))
     if (
         min(first_level, second_level) <= 0

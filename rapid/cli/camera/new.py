@@ -342,7 +342,7 @@ def explain_read_failure(camera: Path, raws: Sequence[Path]) -> str | None:
     for raw in raws:
         definition = load_camera(str(camera.resolve()))
         try:
-            read_info(open_ranges(read_file(str(raw))), uri=str(raw), camera=definition)
+            read_info(open_ranges(read_file(str(raw), max_held_bytes=0)), uri=str(raw), camera=definition)
         except UndatedRawError:
             snapshot = inspect_file(str(raw), kind=FileKind.RAW, camera=definition)
             if snapshot is not None and snapshot.problem is not None:
@@ -437,7 +437,8 @@ def _add_implied_keys(structure: FitsStructure, path: Path) -> FitsStructure:
 
 
 def _scan_file(path: Path) -> FitsStructure:
+    """Return a file whose pixels are read on demand, because the samples of a camera would fill the memory."""
     try:
-        return _add_implied_keys(scan(open_ranges(read_file(str(path)))), path)
+        return _add_implied_keys(scan(open_ranges(read_file(str(path), max_held_bytes=0))), path)
     except RawError as error:
         raise type(error)(f"{path}: {error.message}", **error.facts) from error

@@ -421,7 +421,7 @@ class _DirectoryWatcher:
         return [] if sensors is None else [sensors]
 
 
-def read_file(path: str) -> bytes | FileRanges:
+def read_file(path: str, *, max_held_bytes: int = MAX_HELD_BYTES) -> bytes | FileRanges:
     """Return a file's bytes, or for a large file an object that reads ranges of them.
 
     Raises
@@ -433,7 +433,7 @@ def read_file(path: str) -> bytes | FileRanges:
     """
     try:
         file = Path(path)
-        return file.read_bytes() if file.stat().st_size <= MAX_HELD_BYTES else FileRanges(file.open("rb"))
+        return file.read_bytes() if file.stat().st_size <= max_held_bytes else FileRanges(file.open("rb"))
     except (FileNotFoundError, NotADirectoryError) as error:
         raise NotFoundError("raw", path) from error
     except IsADirectoryError as error:
