@@ -3,6 +3,7 @@
     python bench/bench_faults.py night1 night2              # every kind of fault, at random strengths
     python bench/bench_faults.py night1 --seeds 5 --mistakes
     python bench/bench_faults.py night1 --fault tail --fault cloud=0.5+satellite
+    python bench/bench_faults.py night1 --colour            # the same faults, behind colour filters
     python bench/bench_faults.py --ccds night1 night2       # faults of single CCDs, in frames that are cut into mosaics
 
 Each folder has the raws of one camera, with any biases, darks and flats. A camera definition (``*.yaml``) in the folder
@@ -26,6 +27,7 @@ from typing import Any
 
 sys.path.insert(0, str(Path(__file__).parent.parent))
 
+from colour_copies import copy_in_colour
 from mosaic_faults import report_ccd_faults
 
 from rapid.cli.camera.new import infer_camera
@@ -94,13 +96,19 @@ def try_faults(folder: Path, options: argparse.Namespace) -> Iterator[Outcome]:
             inferred = infer_camera([folder], Path(temporary))
             camera = inferred.path or inferred.camera.name
         recorded = judge(folder, camera, options.workers)
+        if options.colour:
+            coloured = copy_in_colour(folder, Path(temporary, "colour"), list(recorded))
+            recorded = judge(coloured, camera, options.workers)
         for seed in range(options.first, options.first + options.seeds):
             # Each folder starts with other faults, because a short one has too few exposures for all of them.
             folder_seed = seed * len(options.folders) + options.folders.index(folder)
             with tempfile.TemporaryDirectory(dir=temporary) as out:
                 faults = [f"--fault={fault}" for fault in options.fault]
                 run_rapid(*["replay", "simulate", "--from"], folder, "--camera", camera, "--out", out, "--seed", folder_seed, *faults)  # fmt: skip
-                found = judge(Path(out) / "raws", camera, options.workers)
+                raws = Path(out, "raws")
+                if options.colour:
+                    raws = copy_in_colour(raws, Path(out, "colour"), list(recorded))
+                found = judge(raws, camera, options.workers)
                 for truth in map(ExposureTruth.model_validate, json.loads(Path(out, "truth.json").read_bytes())):
                     yield Outcome(truth, recorded[truth.file], found[truth.file])
 
@@ -149,6 +157,7 @@ def main() -> None:
     parser.add_argument("--seeds", type=int, default=1, help="number of faulty copies of each folder")
     parser.add_argument("--workers", type=int, default=1)
     parser.add_argument("--mistakes", action="store_true", help="list each wrong verdict")
+    parser.add_argument("--colour", action="store_true", help="add colour filters to the frames of the sky")
     parser.add_argument("--ccds", action="store_true", help="add faults of single CCDs instead")
     parser.add_argument("--recording", type=Path, help="with --ccds: a folder that keeps recorded results of LSSTCam")
     options = parser.parse_args()

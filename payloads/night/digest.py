@@ -48,8 +48,8 @@ class NightDigest(ReportModel):
 
     @property
     def rejects(self) -> list[ReportedExposure]:
-        """The Bad exposures."""
-        return [exposure for exposure in self.exposures if exposure.grade is Judgement.BAD]
+        """The Bad exposures, without those that were out of focus on purpose."""
+        return [one for one in self.exposures if one.grade is Judgement.BAD and not one.is_for_focus]
 
 
 def digest_night(night: NightOfExposures[NightExposure], camera: Camera) -> NightDigest:

@@ -22,6 +22,7 @@ from rapid.coordination.requests.store import RequestQueue
 from rapid.definitions.camera.models import Camera
 from rapid.errors import ConfigurationError, NotFoundError, StoreError
 from rapid.job_queue.client import JobQueue
+from rapid.redaction import describe_server, redact_value
 from rapid.stores.exclusions.models import ExcludedAlreadyError, ExclusionTarget
 from rapid.stores.exclusions.store import ExclusionStore
 from rapid.stores.products.s3 import parse_store_url
@@ -89,7 +90,9 @@ class BucketTarget:
 
     def __init__(self, url: str, *, notify_url: str = "", secret: str = "") -> None:
         if notify_url and not notify_url.startswith(("http://", "https://")):
-            raise ConfigurationError("notify", f"{notify_url!r} is not a URL of a head: http://head:9090/notify")
+            raise ConfigurationError(
+                "notify", f"{redact_value(notify_url)!r} is not a URL of a head: http://head:9090/notify"
+            )
         self._location = parse_store_url(url)
         self._store = open_products(url)
         self._notify_url = notify_url
@@ -126,7 +129,9 @@ class BucketTarget:
         body = encode_json({"Records": [record]})
         response = client.post(self._notify_url, body, {"Content-Type": "application/json"})
         if not response.is_ok:
-            raise StoreError(f"{self._notify_url} did not accept the notification: {response.description}")
+            raise StoreError(
+                f"{describe_server(self._notify_url)} did not accept the notification: {response.description}"
+            )
 
 
 class SystemTarget:

@@ -41,7 +41,7 @@ TINY_RUNS = {
     "outage": TinyRun("--workers 4 --repeats 1"),
     "dispatch": TinyRun("--rounds 1 --only rapid,bare"),
     "display": TinyRun("--viewers 1 --exposures 1 --camera LSSTComCam"),
-    "faults": TinyRun("{frames} --fault tail"),
+    "faults": TinyRun("{frames} --fault tail --colour"),
     "first_verdict": TinyRun("judge up --runs 1", is_forked=False, awaits_plots=True),
     "focal_plane": TinyRun("--ccds 1 --workers 1 --distinct 1 --stars 30 --sample 1 --rows 1", PEERS, n_roles=5),
     "hindsight": TinyRun("--visits 3 --distinct 1"),

@@ -9,6 +9,7 @@ import hashlib
 import mmap
 import os
 import re
+import threading
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass, replace
 from datetime import datetime
@@ -156,6 +157,7 @@ class CalibStore:
         self._files = DirectoryStore(root, durable=True)
         self._results = results
         self._verified_files: LruCache[tuple[str, str], _VerifiedFile] = LruCache(MAX_CACHED_HEADERS)
+        self._cache_lock = threading.Lock()
 
     def certify(
         self,
@@ -340,7 +342,8 @@ class CalibStore:
     def _verify(self, record: CalibRecord, file_stat: os.stat_result, data: mmap.mmap) -> _VerifiedFile:
         """Check the checksum of a calib's file and parse its headers, unless it is unchanged since the last time."""
         key, size_and_mtime = (record.calib_id, record.sha256), (file_stat.st_size, file_stat.st_mtime_ns)
-        verified = self._verified_files.get(key)
+        with self._cache_lock:
+            verified = self._verified_files.get(key)
         if verified is None or verified.size_and_mtime != size_and_mtime:
             if not verify_checksum(self.root / record.path, file_stat, data, record.sha256):
                 message = f"calib {record.calib_id}: its file differs from the certified one"
@@ -350,7 +353,8 @@ class CalibStore:
             headers = replace(structure, data=None)
             table = self._add_applied_gains(record, read_table(structure))
             verified = _VerifiedFile(size_and_mtime, headers, table, self._bias_inputs(record))
-        self._verified_files[key] = verified
+        with self._cache_lock:
+            self._verified_files[key] = verified
         return verified
 
     def _add_applied_gains(

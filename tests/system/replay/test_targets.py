@@ -68,9 +68,10 @@ async def test_the_head_is_notified_of_every_object_put_into_a_bucket(s3, mini_c
 
 
 def test_a_failed_notification_is_reported(s3):
-    target = BucketTarget(s3.make_bucket("deaf"), notify_url="http://127.0.0.1:9/notify")
-    with pytest.raises(StoreError, match="did not accept the notification"):
+    target = BucketTarget(s3.make_bucket("deaf"), notify_url="http://me:sesame@127.0.0.1:9/notify")
+    with pytest.raises(StoreError, match="did not accept the notification") as raised:
         target.put("MiniCam9/a/b.fits", b"x")
+    assert "sesame" not in str(raised.value)
     with pytest.raises(ConfigurationError, match="'head' is not a URL"):
         BucketTarget("s3://raws", notify_url="head")
 
