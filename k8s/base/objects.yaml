@@ -332,7 +332,7 @@ spec:
         matchLabelKeys: [app.kubernetes.io/component, rapid/group, pod-template-hash]
       initContainers:
       - name: kernels
-        image: ghcr.io/rapid-analysis/rapid:0.9.0
+        image: ghcr.io/rapid-analysis/rapid:0.10.0
         command: [cp, -a, /opt/rapid/kernels, /cache/numba]
         securityContext:
           allowPrivilegeEscalation: false
@@ -347,7 +347,7 @@ spec:
         - {name: cache, mountPath: /cache}
       containers:
       - name: rapid
-        image: ghcr.io/rapid-analysis/rapid:0.9.0
+        image: ghcr.io/rapid-analysis/rapid:0.10.0
         imagePullPolicy: IfNotPresent
         args: [display, --host, 0.0.0.0, --port, '9090']
         envFrom:
@@ -468,7 +468,7 @@ spec:
         matchLabelKeys: [app.kubernetes.io/component, rapid/group, pod-template-hash]
       initContainers:
       - name: kernels
-        image: ghcr.io/rapid-analysis/rapid:0.9.0
+        image: ghcr.io/rapid-analysis/rapid:0.10.0
         command: [cp, -a, /opt/rapid/kernels, /cache/numba]
         securityContext:
           allowPrivilegeEscalation: false
@@ -483,7 +483,7 @@ spec:
         - {name: cache, mountPath: /cache}
       containers:
       - name: rapid
-        image: ghcr.io/rapid-analysis/rapid:0.9.0
+        image: ghcr.io/rapid-analysis/rapid:0.10.0
         imagePullPolicy: IfNotPresent
         args: [gather]
         envFrom:
@@ -597,7 +597,7 @@ spec:
         matchLabelKeys: [app.kubernetes.io/component, rapid/group, pod-template-hash]
       initContainers:
       - name: migrate
-        image: ghcr.io/rapid-analysis/rapid:0.9.0
+        image: ghcr.io/rapid-analysis/rapid:0.10.0
         imagePullPolicy: IfNotPresent
         args: [migrate, --stop-pods]
         envFrom:
@@ -626,7 +626,7 @@ spec:
         - {name: cameras, mountPath: /site/cameras, readOnly: true}
         - {name: pipelines, mountPath: /site/pipelines, readOnly: true}
       - name: kernels
-        image: ghcr.io/rapid-analysis/rapid:0.9.0
+        image: ghcr.io/rapid-analysis/rapid:0.10.0
         command: [cp, -a, /opt/rapid/kernels, /cache/numba]
         securityContext:
           allowPrivilegeEscalation: false
@@ -641,7 +641,7 @@ spec:
         - {name: cache, mountPath: /cache}
       containers:
       - name: rapid
-        image: ghcr.io/rapid-analysis/rapid:0.9.0
+        image: ghcr.io/rapid-analysis/rapid:0.10.0
         imagePullPolicy: IfNotPresent
         args: [head]
         envFrom:
@@ -774,7 +774,7 @@ spec:
         matchLabelKeys: [app.kubernetes.io/component, rapid/group, pod-template-hash]
       initContainers:
       - name: kernels
-        image: ghcr.io/rapid-analysis/rapid:0.9.0
+        image: ghcr.io/rapid-analysis/rapid:0.10.0
         command: [cp, -a, /opt/rapid/kernels, /cache/numba]
         securityContext:
           allowPrivilegeEscalation: false
@@ -789,7 +789,7 @@ spec:
         - {name: cache, mountPath: /cache}
       containers:
       - name: rapid
-        image: ghcr.io/rapid-analysis/rapid:0.9.0
+        image: ghcr.io/rapid-analysis/rapid:0.10.0
         imagePullPolicy: IfNotPresent
         args: [publish]
         envFrom:
@@ -915,7 +915,7 @@ spec:
         matchLabelKeys: [app.kubernetes.io/component, rapid/group, pod-template-hash]
       initContainers:
       - name: kernels
-        image: ghcr.io/rapid-analysis/rapid:0.9.0
+        image: ghcr.io/rapid-analysis/rapid:0.10.0
         command: [cp, -a, /opt/rapid/kernels, /cache/numba]
         securityContext:
           allowPrivilegeEscalation: false
@@ -930,7 +930,7 @@ spec:
         - {name: cache, mountPath: /cache}
       containers:
       - name: rapid
-        image: ghcr.io/rapid-analysis/rapid:0.9.0
+        image: ghcr.io/rapid-analysis/rapid:0.10.0
         imagePullPolicy: IfNotPresent
         args: [worker]
         envFrom:
@@ -1059,7 +1059,7 @@ spec:
         matchLabelKeys: [app.kubernetes.io/component, rapid/group, pod-template-hash]
       initContainers:
       - name: kernels
-        image: ghcr.io/rapid-analysis/rapid:0.9.0
+        image: ghcr.io/rapid-analysis/rapid:0.10.0
         command: [cp, -a, /opt/rapid/kernels, /cache/numba]
         securityContext:
           allowPrivilegeEscalation: false
@@ -1074,7 +1074,7 @@ spec:
         - {name: cache, mountPath: /cache}
       containers:
       - name: rapid
-        image: ghcr.io/rapid-analysis/rapid:0.9.0
+        image: ghcr.io/rapid-analysis/rapid:0.10.0
         imagePullPolicy: IfNotPresent
         args: [worker]
         envFrom:
@@ -1199,7 +1199,7 @@ spec:
         matchLabelKeys: [app.kubernetes.io/component, rapid/group, pod-template-hash]
       initContainers:
       - name: kernels
-        image: ghcr.io/rapid-analysis/rapid:0.9.0
+        image: ghcr.io/rapid-analysis/rapid:0.10.0
         command: [cp, -a, /opt/rapid/kernels, /cache/numba]
         securityContext:
           allowPrivilegeEscalation: false
@@ -1214,7 +1214,7 @@ spec:
         - {name: cache, mountPath: /cache}
       containers:
       - name: rapid
-        image: ghcr.io/rapid-analysis/rapid:0.9.0
+        image: ghcr.io/rapid-analysis/rapid:0.10.0
         imagePullPolicy: IfNotPresent
         args: [worker]
         envFrom:

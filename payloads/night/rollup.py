@@ -12,7 +12,7 @@ from payloads.night.totals import NightOfExposures
 from rapid.documents import FrozenModel
 
 
-class Spread(FrozenModel):
+class FiveNumberSummary(FrozenModel):
     """The five-number summary of a metric.
 
     The fields are stored names: ``least`` is the minimum, ``quarter`` the lower quartile, ``three_quarters`` the upper
@@ -43,7 +43,7 @@ class NightRollup(FrozenModel):
     first_begin: str | None = Field(default=None, description="Start of the first exposure, TAI.")
     last_begin: str | None = None
     missing_by_reason: dict[str, int] = Field(default_factory=dict, description="Detectors without a result.")
-    metrics: dict[str, Spread] = Field(default_factory=dict)
+    metrics: dict[str, FiveNumberSummary] = Field(default_factory=dict)
 
 
 def make_rollup(
@@ -79,9 +79,9 @@ def make_rollup(
     )
 
 
-def _five_number_summary(values: list[float]) -> Spread:
+def _five_number_summary(values: list[float]) -> FiveNumberSummary:
     quartiles = statistics.quantiles(values, n=4, method="inclusive") if len(values) > 1 else values * 3
-    return Spread(
+    return FiveNumberSummary(
         n=len(values),
         least=min(values),
         quarter=quartiles[0],

@@ -11,8 +11,8 @@ at once with `payloads.raw.rice_lanes`, which is much faster. Tests compare the 
 Files may be damaged or hostile. Every step is checked against the end of its tile, so that a bad stream gives an error,
 never a read out of bounds or a hang.
 
-Algorithm: R. White, "High performance compression of astronomical images" (1992), with the parameters and
-byte order of the FITS standard 4.0, section 10.4.1; bit-exact with cfitsio.
+The algorithm is that of Rice, Yeh & Miller (1993), with the parameters and the byte order of the FITS standard 4.0,
+section 10.4.1. The result is bit-exact with cfitsio.
 """
 
 from typing import Any, NamedTuple

@@ -1,6 +1,6 @@
 """Encode image rows as RICE_1 tiles, the way a camera's data acquisition does.
 
-The inverse of `payloads.raw.rice`, with the choices of cfitsio's encoder (R. White 1992), so that any FITS
+The inverse of `payloads.raw.rice`, with the choices of cfitsio's encoder, so that any FITS
 reader decodes it. Only the replay package writes raws; the processing system only reads them.
 """
 

@@ -18,7 +18,7 @@ from tests.run_all import ROOT
 STORE = LAYERS.with_name("containerd")
 EARLIER_COMMIT = "ca0dc442"
 NEW, EARLIER, SLOW, BROKEN = (
-    f"ghcr.io/rapid-analysis/rapid:{tag}" for tag in ("0.9.0", EARLIER_COMMIT, "slow", "broken")
+    f"ghcr.io/rapid-analysis/rapid:{tag}" for tag in ("0.10.0", EARLIER_COMMIT, "slow", "broken")
 )
 WITH_BUTLER = "localhost/rapid-butler:1"
 VALKEY, PAUSE = "localhost/valkey:1", "localhost/pause:1"

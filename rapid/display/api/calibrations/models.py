@@ -29,7 +29,7 @@ class VerifiedItemView(NoExtraFieldsModel):
     warnings: str = Field(default="", description='Tests that warn, with their counts: "NOISE 3".')
 
 
-class AmpTest(NoExtraFieldsModel):
+class AmpTestView(NoExtraFieldsModel):
     """The result of one verification test on one amplifier, or on the whole detector."""
 
     amp: str | None = None
@@ -72,7 +72,7 @@ class DetectorTests(NoExtraFieldsModel):
     name: str
     outcome: str | None
     excluded: dict[str, str] = Field(default_factory=dict, description="Excluded amplifiers, with the reason.")
-    tests: list[AmpTest]
+    tests: list[AmpTestView]
 
 
 class DetectorMasterCalib(NoExtraFieldsModel):

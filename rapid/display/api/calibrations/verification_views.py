@@ -11,7 +11,7 @@ from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.names import short_name_exposure
 from rapid.definitions.pipeline.store import name_built_calib
 from rapid.display.api.calibrations.models import (
-    AmpTest,
+    AmpTestView,
     DetectorMasterCalib,
     DetectorTests,
     DetectorVerification,
@@ -153,7 +153,7 @@ def make_detector_tests(verified_item: VerifiedItemView, result: DetectorResult)
         if verification is None
         else [
             from_attributes(
-                AmpTest,
+                AmpTestView,
                 test,
                 outcome=test.outcome.value,
                 warn=None if test.warn is None else str(test.warn),

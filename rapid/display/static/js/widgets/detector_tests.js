@@ -6,7 +6,7 @@ import { testTitle } from "../shared/titles.js";
 import { SIGNS, wordOf } from "./verdictplane.js";
 
 /**
- * The model `rapid.display.api.calibrations.models.AmpTest`.
+ * The model `rapid.display.api.calibrations.models.AmpTestView`.
  * @typedef {{amp: ?string, test: string, value: ?number, uncertainty: ?number, unit: string,
  *   outcome: keyof typeof SIGNS, warn: ?string, error: ?string, reason: string, note: string}} Test
  */
