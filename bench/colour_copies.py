@@ -29,11 +29,11 @@ def add_colour_filters(counts: np.ndarray, rng: np.random.Generator) -> np.ndarr
 
 
 def copy_in_colour(folder: Path, target: Path, files: list[str]) -> Path:
-    """Copy a folder, and give some of its files colour filters. The noise that is added depends only on a file's name."""
+    """Copy a folder, and give some of its files colour filters. Identical frames stay identical."""
     shutil.copytree(folder, target)
     for file in files:
         counts, header = fits.getdata(folder / file, header=True)
         header["BAYERPAT"] = "RGGB"
-        coloured = add_colour_filters(counts, np.random.default_rng(zlib.crc32(file.encode())))
+        coloured = add_colour_filters(counts, np.random.default_rng(zlib.crc32(counts.tobytes())))
         fits.writeto(target / file, coloured, header, overwrite=True, output_verify="ignore")
     return target

@@ -57,6 +57,7 @@ class CorrectionNight:
         self._dark_mistake = MISTAKES_OF_DARKS[seed % len(MISTAKES_OF_DARKS)]
         self._headers: dict[str, dict] = {}
         self._paths: dict[str, Path] = {}
+        self._overridden: tuple[str, ...] = ()
         self._manners = [*MANNERS[seed % len(MANNERS) :], *MANNERS]
         self._s3, self._objects = s3, {}
         self._watched = s3.make_bucket("raws") if s3 else str(self._raws)
@@ -70,7 +71,8 @@ class CorrectionNight:
 
         with self._running():
             self._compare_with_judge()
-            for name in ("l0", "l1"):
+            self._overridden = ("l0", "l1")
+            for name in self._overridden:
                 self._run("night", "grade", "bad", str(self._paths[name]), "--reason", "a satellite")
             for event in events[:-1]:
                 print("history  ", event.__name__.strip("_"), flush=True)
@@ -220,10 +222,15 @@ class CorrectionNight:
         results = self._results.results(int(row["exposure_id"]), camera=CAMERA, pipeline="quicklook")
         return [calib_id for result in results for calib_id in result.provenance.calibs.values()]
 
+    def _judge(self) -> list[dict]:
+        return json.loads(self._run("judge", str(self._raws), "--camera", CAMERA, "--json", "--workers", "1"))
+
     def _compare_with_judge(self) -> None:
-        self._judged = json.loads(self._run("judge", str(self._raws), "--camera", CAMERA, "--json", "--workers", "1"))
         expected = set()
-        for row in self._judged:
+        for row in self._judge():
+            # The command finds the grade of an exposure with a corrected start only once the system has moved it.
+            if Path(row["file"]) in {self._paths[name] for name in self._overridden}:
+                row["grade"] = "bad"
             applied = [use["calib_id"] for use in row["calib_choices"] if use["is_applied"]]
             expected.add(_describe(row, row["filter"], applied))
 
@@ -246,8 +253,8 @@ class CorrectionNight:
 
     def _check_keepers(self) -> None:
         """Check that the observer's grades have followed their exposures, and that nothing counts as retaken."""
-        worthy = {Path(row["file"]) for row in self._judged if row["grade"] in {"good", "usable"} and _is_sky(row)}
-        overridden = {self._paths["l0"], self._paths["l1"]}
+        worthy = {Path(row["file"]) for row in self._judge() if row["grade"] in {"good", "usable"} and _is_sky(row)}
+        overridden = {self._paths[name] for name in self._overridden}
         assert not overridden & worthy
         assert [row["verdict"] in {"good", "usable"} for row in self._read_rows() if row["override"]] == [True, True]
         keepers = self._run("night", "keep", "all").split()
