@@ -74,7 +74,7 @@ def measure_up(raws: Path, env: Mapping[str, str]) -> str:
                 wait_for_text(client, url, '"judgement"')
                 wall_s, root = time.monotonic() - begin_s, psutil.Process(up.pid)
                 cpu_s = sum_cpu_s(root)
-                wait_for_text(client, url, "whiskers")
+                wait_for_text(client, url, "visit_summary")  # The plots have been drawn.
                 memory = [process.memory_full_info() for process in (root, *root.children(recursive=True))]
             finally:
                 up.send_signal(signal.SIGINT)

@@ -89,8 +89,8 @@ def copy_features(results, days_back: int, seq_nums: range) -> None:
                     text = text.replace(str(row["exposure"]), str(day_obs * 100_000 + seq_num))
                     text = re.sub(r'"begin": ?"[^"]*"', f'"begin":"{(start + seq_num * CADENCE).isoformat()}Z"', text)
                     # A copy has no results, so it must not be chosen as the reference.
-                    text = re.sub(r'"n_star_like": ?\d+', '"n_star_like":250', text)
-                    row |= {"exposure": day_obs * 100_000 + seq_num, "n_stars": 250}
+                    text = re.sub(r'"noise_e": ?[\d.]+', '"noise_e":30.0', text)
+                    row |= {"exposure": day_obs * 100_000 + seq_num, "depth_mmag": row["depth_mmag"] - 1000}
                     row["dimming_mag"] += round(rng.gauss(0, 0.01), 3)  # Real exposures are not all equally clear.
                 rows.append(tuple((row | {"document": text}).values()))
             if rows:
