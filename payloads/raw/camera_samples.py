@@ -34,7 +34,10 @@ def choose_samples(files: Sequence[SampleRaw]) -> tuple[list[SampleRaw], list[Pa
     shapes = [tuple(map(image_shape, structure.images[:1])) for _, structure in files]
     if not any(shapes):
         raise CorruptRawError(f"{files[0][0].name}: no image among {pluralize(files[0][1].hdus, 'HDU')}")
-    common_shape = Counter(filter(None, shapes)).most_common(1)[0][0]
+    # Of equally common sizes, the first one wins, which is that with the most complete header.
+    n_keys = [len(merged_header(structure)) for _, structure in files]
+    ranked_shapes = (shape for _, shape in sorted(zip(n_keys, shapes, strict=True), key=lambda pair: -pair[0]))
+    common_shape = Counter(filter(None, ranked_shapes)).most_common(1)[0][0]
     matching = [sample for sample, shape in zip(files, shapes, strict=True) if shape == common_shape]
     others = [path for (path, _), shape in zip(files, shapes, strict=True) if shape != common_shape]
     matching.sort(key=lambda sample: (read_image_type(sample[1]) is not ImageType.SCIENCE, not has_wcs(sample[1])))

@@ -251,7 +251,7 @@
   expire_after_s: 3600
   severity: serious
   message: "No new file is graded, because all are skipped: {detail}."
-  action: If they are from this camera, restore its settings, or correct its definition and restart.
+  action: If they are from this camera, restore its settings, or correct its definition and restart. A new name belongs in its aliases.
 
 - name: full_disk
   description: It fires when a disk has only 2 % free.

@@ -217,7 +217,9 @@ class AlertService(LeaderService):
         if summary.n_finished:
             self._errors_by_exposure.clear()
             self._set_system_value(SystemValue.N_FAILED_EXPOSURES, 0)
-            if exposure.is_current:
+            # After a definition is corrected, the skipped files are measured, but may be too old to be current.
+            uri = self._find_uri(summary.exposure)
+            if exposure.is_current or (uri is not None and await self._is_new_file(uri)):
                 self._set_skipped(self._skipped_files.add_exposure(utc_now()))
         elif (
             has_no_results(summary)
