@@ -12,6 +12,7 @@ from rapid.stores.results.models import Provenance
 from rapid.stores.results.trend_schema import trend_pending, trend_values
 from rapid.stores.trends.arrays import pack, patch_array, unpack
 from rapid.stores.trends.feed import TrendUpdater
+from rapid.stores.trends.sky import SkyTrendStore
 from rapid.stores.trends.store import TrendStore
 from tests.support.records import make_result, make_summary
 
@@ -61,6 +62,21 @@ def test_a_sky_image_is_not_queued(results, trends):
     results.put_result(make_result())
     assert not trends.has_pending()
     assert trends.metrics("LSSTCam") == []
+
+
+def test_a_metric_of_the_sky_has_a_series_for_each_filter_and_any_statistic_of_the_ccds(results):
+    for seq_num, physical_filter in enumerate("rgr", 1):
+        for detector in (3, 4):
+            results.put_result(make_result(seq_num, detector, metrics={"n_stars": 10 * seq_num + detector}))
+        info = {"physical_filter": physical_filter, "begin": f"2026-11-21T01:0{seq_num}:00"}
+        results.put_summary(make_summary(seq_num, metrics={"n_stars_median": 10 * seq_num + 3.5}, info=info))
+
+    sky = SkyTrendStore(results.engine)
+    assert [(series.metric, series.n_exposures) for series in sky.metrics("LSSTCam")] == [("n_stars", 3)]
+    medians = {series.key.condition: series.amps[""] for series in sky.history("LSSTCam", "n_stars")}
+    assert medians == {"r": [13.5, 33.5], "g": [23.5]}
+    (minima,) = sky.history("LSSTCam", "n_stars_min", condition="r")
+    assert (minima.amps, [time.minute for time in minima.times]) == ({"": [13, 33]}, [1, 3])
 
 
 def test_the_same_result_twice_is_one_number(results, trends):
