@@ -1,5 +1,6 @@
 """The handover of a night: what the next observer needs to know."""
 
+import contextlib
 from collections.abc import Callable, Sequence
 from datetime import datetime, timedelta
 from itertools import groupby
@@ -16,6 +17,7 @@ from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.ids import exposure_id_to_day_obs
 from rapid.definitions.exposure.names import short_name_exposure
 from rapid.definitions.exposure.simulated_clock import ClockReading, list_clock_readings, to_night_time
+from rapid.errors import StoreError
 from rapid.stores.alerts.models import Alert, Resolution, Severity
 from rapid.stores.alerts.night_state import NightState, NightStateChange, NightStateStore
 from rapid.stores.alerts.store import AlertStore, start_of_observing_day
@@ -152,8 +154,9 @@ def _list_earlier_nights(results: ResultsStore, camera: str, day_obs: int) -> li
     """Return the nights back to the last one that has observed the sky, newest first."""
     nights = [night for night in results.list_days(camera) if night < day_obs][:MAX_EARLIER_NIGHTS]
     for index, night in enumerate(nights):
-        if any(summary.is_sky for summary in iter_summaries(results, camera, day_obs=night, page=20)):
-            return nights[: index + 1]
+        with contextlib.suppress(StoreError):  # A damaged night fails alone, and its notes are still shown.
+            if any(summary.is_sky for summary in iter_summaries(results, camera, day_obs=night, page=20)):
+                return nights[: index + 1]
     return nights
 
 
@@ -163,7 +166,9 @@ def _read_earlier_stops(
     store, stops = NightStateStore(results.engine), {}
     for night in nights:
         # The last exposures relate the clock of a simulated night to that of the computer.
-        last_exposures = results.summaries(camera.name, day_obs=night, limit=20)[::-1]
+        last_exposures = []
+        with contextlib.suppress(StoreError):  # As above; a real night needs none of them.
+            last_exposures = results.summaries(camera.name, day_obs=night, limit=20)[::-1]
         if of_night := _read_stops(store, camera, night, last_exposures, now=now):
             stops[night] = of_night
     return stops
