@@ -2,22 +2,26 @@
 
 import contextlib
 import json
+import re
 import shutil
+import subprocess
 import threading
 from collections import Counter
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
+from typing import Any
 
 import psutil
+import sqlalchemy as sa
 
 from rapid.job_queue.client import JobQueue
 from rapid.job_queue.models import EventKind
-from rapid.stores.results.store import open_results
 from rapid.system.cluster.models import Pod
-from tests.cluster.image_store import NEW
+from tests.cluster.image_store import EARLIER, EARLIER_COMMIT, NEW
 from tests.cluster.nodes import wait_until
 from tests.cluster.site import CAMERA, Site, example
+from tests.run_all import ROOT
 from tests.support.night import make_plan, take_all
 
 CADENCE_S = 10.0
@@ -52,15 +56,29 @@ class ClusterNight:
         )
         site.run(secrets.replace("/products/results.sqlite", results_url) + CERTIFICATE)
         site.environment |= {"RAPID_CAMERA": CAMERA, "RAPID_RESULTS_URL": results_url}
+        # The store is read as plain tables, because opening it would migrate it under the earlier release.
+        self._database = sa.create_engine(
+            sa.make_url(results_url).set(drivername="postgresql+psycopg"), poolclass=sa.NullPool
+        )
         self.apply(image)
-        self.results = open_results(results_url)
 
     def apply(self, image: str) -> None:
-        """Give all roles an image."""
-        objects = self.site.run("kubectl kustomize overlay").replace(NEW, image)
+        """Give all roles an image, and the manifests of its release."""
+        overlay = self._write_earlier_overlay() if image == EARLIER else "overlay"
+        objects = re.sub(
+            rf"{re.escape(NEW.rpartition(':')[0])}:[\d.]+", image, self.site.run(f"kubectl kustomize {overlay}")
+        )
         self.kubectl("apply", "--server-side", "--force-conflicts", "-f", "-", text=objects)
         wait_until(lambda: {pod.image for pod in self.site.cluster.pods()} == {image}, f"all pods with {image}")
         self.wait_for_pods()
+
+    def _write_earlier_overlay(self) -> Path:
+        folder = self.site.folder / "earlier"
+        for name in ("site", "overlay"):
+            shutil.copytree(self.site.folder / name, folder / name)
+        files = subprocess.check_output(["git", "archive", EARLIER_COMMIT, "k8s"], cwd=ROOT)
+        subprocess.run(["tar", "-x"], input=files, cwd=folder, check=True)
+        return folder / "overlay"
 
     def pod(self, role: str) -> Pod:
         """Return a pod by the start of its name, without ``rapid-``."""
@@ -160,19 +178,31 @@ class ClusterNight:
                 self._shutter.set()
                 camera.result()
 
+    def _read_column(self, table: str, column: str, exposure: int) -> list[Any]:
+        query = sa.select(sa.column(column)).select_from(sa.table(table)).where(sa.column("exposure") == exposure)
+        with self._database.connect() as connection:
+            return list(connection.scalars(query))
+
     def _open_exposures(self) -> set[int]:
         for exposure in set(self.exposures) - self._complete:
-            if any(summary.n_finished == len(DETECTORS) for summary in self.results.summary_versions(CAMERA, exposure)):
+            summaries = self._read_column("exposure_summary", "document", exposure)
+            if any(summary["n_finished"] == len(DETECTORS) for summary in summaries):
                 self._complete.add(exposure)
         return set(self.exposures) - self._complete
 
-    def check(self) -> None:
-        """Check that all exposures up to the next one are complete, and that each job has counted once."""
+    def check_results(self) -> None:
+        """Check that all exposures up to the next one are complete, and have one result of each detector."""
         n = len(self.exposures) + 1
         self._shutter.set()
         wait_until(lambda: len(self.exposures) >= n, "another exposure")
         exposures = self.exposures[:n]
         wait_until(lambda: self._open_exposures().isdisjoint(exposures), "complete summaries")
+        for exposure in exposures:
+            assert sorted(self._read_column("detector_result", "detector", exposure)) == DETECTORS
+
+    def check(self) -> None:
+        """Check the results, and that each job has counted once. Only this release's job queue can be read."""
+        self.check_results()
         finished, last = Counter[tuple[int | None, int | None]](), "0"
         with self.job_queue() as job_queue:
             assert job_queue.dead_letters() == []
@@ -182,5 +212,3 @@ class ClusterNight:
                 )
                 last = events[-1].event_id
         assert set(finished.values()) == {1}, finished.most_common(10)
-        for exposure in exposures:
-            assert sorted(item.detector for item in self.results.results(exposure, camera=CAMERA)) == DETECTORS

@@ -48,7 +48,6 @@ def first_night(machines: Machines, tmp_path_factory: pytest.TempPathFactory) ->
         night = ClusterNight(Site(machines[0], tmp_path_factory.mktemp("night")), url, EARLIER)
         with night.observing():
             yield night
-        night.results.close()
 
 
 @pytest.fixture
@@ -101,7 +100,8 @@ def test_the_manual_leads_to_the_first_picture(machines: Machines, tmp_path_fact
 
 def test_an_upgrade_stops_the_old_roles_and_migrates(first_night: ClusterNight) -> None:
     night = first_night
-    night.check()
+    night.check_results()
+    assert needs_migration(night.site.environment["RAPID_RESULTS_URL"])
     night.apply(NEW)
     night.check()
     assert not needs_migration(night.site.environment["RAPID_RESULTS_URL"])

@@ -9,8 +9,7 @@ replicas:
 configMapGenerator:
   - name: rapid-pipelines
     behavior: merge
-    # The earlier release reads this file too, so it has the former spellings of min_workers and max_workers.
-    literals: ["sizes.txt=[{group: rapid-worker-backlog, pools: [science], least: 1, most: 1}]"]
+    literals: ["sizes.txt=[{group: rapid-worker-backlog, pools: [science], min_workers: 1, max_workers: 1}]"]
 components: [../k8s/components/elastic, ../k8s/components/valkey-tls]
 patches:
   - patch: |
