@@ -23,7 +23,7 @@ from pydantic import BaseModel
 from payloads.verdict.verdict import ExposureVerdict
 from rapid.base.text.json_text import replace_numpy_values
 from rapid.client.errors import NoAnswerError
-from rapid.client.verdicts import find_verdict, identify_files
+from rapid.client.verdicts import find_verdict, identify_exposures
 from rapid.coordination.requests.answers import (
     AmpTest,
     AnalysisAnswer,
@@ -376,7 +376,8 @@ class _Client:
         return position
 
     def _make_spec(self, fields: Mapping[str, Any]) -> RedisOperation[RequestSpec]:
-        exposures = yield from identify_files(self._request_commands, fields.get("exposures"), by=self._author)
+        if (exposures := fields.get("exposures")) is not None:
+            exposures = yield from identify_exposures(self._request_commands, exposures, by=self._author)
         return make_spec(**{**fields, "exposures": exposures})
 
     def _submit(self, spec: RequestSpec, accept_s: float) -> RedisOperation[str]:
@@ -414,9 +415,9 @@ class RapidClient(_Client, BlockingSession):
         _Client.__init__(self, self._requests, by)
 
     def request(self, *, accept_s: float = ACCEPT_S, **fields: Any) -> Request:
-        """Submit a request; see `make_spec` for the fields. ``exposures`` may also have the names of files.
+        """Submit a request; see `make_spec` for the fields. ``exposures`` also takes the names that the commands take.
 
-        The call waits up to a minute for the verdict on such a file, which may only just have been written.
+        The call waits up to a minute for the verdict on a named file, which may only just have been written.
 
         Parameters
         ----------

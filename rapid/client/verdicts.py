@@ -9,7 +9,9 @@ from typing import Any
 
 from payloads.verdict.verdict import ExposureVerdict
 from rapid.client.errors import NoAnswerError
+from rapid.coordination.requests.answers import RequestAnswer
 from rapid.coordination.requests.commands import RequestCommands
+from rapid.coordination.requests.message import is_exposure_name
 from rapid.coordination.requests.models import RequestSpec, RequestState
 from rapid.coordination.requests.selection import Selection
 from rapid.definitions.exposure.naming import RAW_ENDING
@@ -25,6 +27,10 @@ MIN_LOOK_UP_S = 1.0
 
 FILE_TIMEOUT_S = 60.0
 """Time allowed for a file that a request names to be found and judged."""
+
+_FILE_NAME = re.compile(rf"{RAW_ENDING}$", re.IGNORECASE)
+_MAY_BE_NAME = re.compile(rf"\d\D|\D\d|{RAW_ENDING}$", re.IGNORECASE)
+"""Text for which the head is asked. It looks up a plain number by itself, and a mere word is refused at once."""
 
 
 def find_verdict(
@@ -62,24 +68,39 @@ def find_verdict(
             return (yield from _look_up(commands, exposure, by=by, deadline_s=deadline_s)) if verdict else None
 
 
-def identify_files(commands: RequestCommands, exposures: Any, *, by: str) -> RedisOperation[Any]:
-    """Return one exposure or several, with the ids in place of the names of files. Each file must have a verdict."""
+def identify_exposures(commands: RequestCommands, exposures: Any, *, by: str) -> RedisOperation[list[Any]]:
+    """Return one exposure or several as a list, with the ids in the place of the names of files, times and ranges.
+
+    Other values stay as they are, for the schema to report or for the head to look up.
+    """
     is_list = isinstance(exposures, Iterable) and not isinstance(exposures, str | Mapping)
     identified = []
     for exposure in exposures if is_list else [exposures]:
         name = os.fspath(exposure) if isinstance(exposure, os.PathLike) else exposure
-        if isinstance(name, str) and re.search(rf"{RAW_ENDING}$", name, re.IGNORECASE):
-            verdict = yield from find_verdict(commands, name, by=by, timeout_s=FILE_TIMEOUT_S)
-            if verdict is None:
-                raise BadRequestError("exposures", f"the file {name[:200]!r} has no verdict after {FILE_TIMEOUT_S:g} s")
-            name = verdict.exposure_id
-        identified.append(name)
-    return identified if is_list else identified[0]
+        if isinstance(name, str) and is_exposure_name(name) and _MAY_BE_NAME.search(name):
+            identified += yield from _identify(commands, name, by=by)
+        else:
+            identified.append(name)
+    return identified
+
+
+def _identify(commands: RequestCommands, name: str, *, by: str) -> RedisOperation[list[int | str]]:
+    if _FILE_NAME.search(name) and not (yield from find_verdict(commands, name, by=by, timeout_s=FILE_TIMEOUT_S)):
+        raise BadRequestError("exposures", f"the file {name[:200]!r} has no verdict after {FILE_TIMEOUT_S:g} s")
+    answer = yield from _ask_head(commands, name, by=by, deadline_s=time.monotonic() + LOOK_UP_TIMEOUT_S)
+    return list(answer.named_ids) if answer and answer.named_ids else [name]
 
 
 def _look_up(
     commands: RequestCommands, exposure: int | str, *, by: str, deadline_s: float
 ) -> RedisOperation[ExposureVerdict | None]:
+    answer = yield from _ask_head(commands, exposure, by=by, deadline_s=deadline_s)
+    return answer.verdict if answer else None
+
+
+def _ask_head(
+    commands: RequestCommands, exposure: int | str, *, by: str, deadline_s: float
+) -> RedisOperation[RequestAnswer | None]:
     deadline_s, record = max(deadline_s, time.monotonic() + MIN_LOOK_UP_S), None
     while record is None:
         if (remaining_s := deadline_s - time.monotonic()) <= 0:
@@ -91,4 +112,4 @@ def _look_up(
         record = yield from RequestCommands.wait(commands, ticket, timeout_s=min(remaining_s, LOOK_UP_TIMEOUT_S))
     if record.state is RequestState.FAILED and record.error and record.error.code == "refused":
         raise BadRequestError("exposure_id", record.error.message)  # The name fits several exposures.
-    return record.answer.verdict if record.answer else None
+    return record.answer

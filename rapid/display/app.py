@@ -24,7 +24,6 @@ from rapid.coordination.campaign.listings import open_listing
 from rapid.coordination.campaign.named_exposures import ExposureLookup
 from rapid.coordination.campaign.plan import Listing
 from rapid.coordination.control.store import AsyncControlStore
-from rapid.coordination.requests.archive import RequestArchive
 from rapid.coordination.requests.store import AsyncRequestQueue
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.camera.store import load_camera
@@ -269,7 +268,7 @@ def create_app(
     app.include_router(metrics_routes(reader))
     app.include_router(access.routes())
     app.include_router(control_routes(control_store))
-    app.include_router(request_routes(request_queue, control_store, waiters, RequestArchive(results.engine)))
+    app.include_router(request_routes(request_queue, control_store, waiters, results))
     app.include_router(campaign_routes(CampaignService(reader, request_queue, control_store, raw_listing)))
     app.include_router(uws_routes(request_queue, camera.name, access, waiters))
     app.include_router(detector_selection_routes(camera))

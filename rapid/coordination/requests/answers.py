@@ -109,4 +109,5 @@ class RequestAnswer(RequestModel):
     analysis: AnalysisAnswer | None = optional_field("The report of an analysis.")
     verdict: ExposureVerdict | None = optional_field("The verdict that was looked up.")
     actions: tuple[Action, ...] | None = optional_field("The actions of that verdict.")
+    named_ids: tuple[int, ...] | None = optional_field("The exposures of that name. The verdict is that of the last.")
     notes: tuple[str, ...] = ()

@@ -10,6 +10,9 @@ from rapid.definitions.exposure.ids import MAX_EXPOSURE_ID
 from rapid.definitions.exposure.models import ImageType
 from rapid.documents import FrozenModel
 
+FIRST_EXPOSURE_ID = 10**12
+"""Numbers below this one are sequence numbers, because an id begins with its night."""
+
 ExposureId = Annotated[int, Field(gt=0, le=MAX_EXPOSURE_ID), BeforeValidator(read_exposure_name)]
 ImageTypeName = Annotated[ImageType, BeforeValidator(read_image_type)]
 
@@ -41,3 +44,18 @@ def read_range(value: Any) -> Any:
         if text.isascii() and text.isdigit() and len(text) < 20:
             return int(text)
     return read_exposure_name(value)
+
+
+def is_exposure_name(value: Any) -> bool:
+    """Return whether a value must be looked up among the processed exposures, because it is no id or range of ids.
+
+    Examples
+    --------
+    >>> is_exposure_name("21:04"), is_exposure_name("12-14"), is_exposure_name("2026112000012-20")
+    (True, True, False)
+    """
+    if type(value) not in {int, str}:
+        return False
+    read = read_range(value)
+    first = read["first"] if isinstance(read, dict) else read
+    return isinstance(first, str) or 0 <= first < FIRST_EXPOSURE_ID

@@ -69,11 +69,6 @@ def read_spec(document: Any) -> RequestSpec:
         raise BadRequestError("request", "is nested too deeply") from error
 
 
-def read_request(text: str | bytes) -> RequestSpec:
-    """Read a request from JSON text; raises as `read_json` and `read_spec`."""
-    return read_spec(read_json(text))
-
-
 def _convert_validation_error(error: ValidationError) -> BadRequestError:
     # A union reports the errors of every branch. Prefer the deepest one, and among those a validator's own error.
     deepest_error = max(

@@ -22,6 +22,7 @@ from rapid.base.runtime.backoff import wait_for_event
 from rapid.coordination.control.store import AsyncControlStore
 from rapid.coordination.requests.archive import RequestArchive
 from rapid.coordination.requests.checks import check_spec
+from rapid.coordination.requests.exposure_names import read_named_request
 from rapid.coordination.requests.models import (
     CLIENT_KEY_PATTERN,
     REQUEST_ID_PATTERN,
@@ -31,11 +32,11 @@ from rapid.coordination.requests.models import (
     RequestState,
     request_schema,
 )
-from rapid.coordination.requests.reading import read_request
 from rapid.coordination.requests.store import AsyncRequestQueue
 from rapid.definitions.pipeline.store import default_pipeline_registry
 from rapid.display.api.waiters import WaitingClients
 from rapid.errors import BadRequestError, NotFoundError, RapidError
+from rapid.stores.results.store import ResultsStore
 
 ACCEPT_S = 2.0
 """Time that a POST waits until the head (the scheduler) accepts the request. Otherwise its state is ``posted``."""
@@ -88,7 +89,7 @@ async def cancel_and_wait(request_queue: AsyncRequestQueue, record: RequestRecor
 
 
 def request_routes(
-    request_queue: AsyncRequestQueue, control: AsyncControlStore, waiters: WaitingClients, archive: RequestArchive
+    request_queue: AsyncRequestQueue, control: AsyncControlStore, waiters: WaitingClients, results: ResultsStore
 ) -> APIRouter:
     """Return the routes below ``/api/requests``.
 
@@ -96,9 +97,10 @@ def request_routes(
     ----------
     control
         Holds the saved CCD selection patterns.
-    archive
-        Holds the requests that have expired from Redis.
+    results
+        Holds the exposures that a request can name, and the requests that have expired from Redis.
     """
+    archive = RequestArchive(results.engine)
     router = APIRouter(tags=["requests"])
 
     def make_url(request: Request, request_id: str) -> str:
@@ -128,7 +130,7 @@ def request_routes(
     ) -> Any:
         """Return the accepted request and its address."""
         try:
-            spec = await asyncio.to_thread(read_request, await request.body())
+            spec = await asyncio.to_thread(read_named_request, await request.body(), results, control.camera.name)
             if spec.client_key is None:
                 # If Redis's reply is lost, the submission is retried. The key lets the head detect the duplicate.
                 spec = spec.model_copy(update={"client_key": idempotency_key or f"auto-{uuid.uuid4().hex}"})

@@ -18,11 +18,11 @@ from rapid.coordination.control.store import AsyncControlStore
 from rapid.coordination.requests.checks import check_run, check_spec
 from rapid.coordination.requests.commands import PUSHED_ANSWER_TTL_MS, REDIS_RETENTION_MS, InboxEntry
 from rapid.coordination.requests.errors import QueueFullError, to_request_fault
+from rapid.coordination.requests.exposure_names import read_named_request
 from rapid.coordination.requests.models import RequestFault, RequestRecord, RequestSpec, RequestState
 from rapid.coordination.requests.pushed import ACTIVE_OPTICS_LIST, PushedList, answer_key, list_spellings, read_pushed
-from rapid.coordination.requests.reading import MAX_BYTES, read_json, read_spec
+from rapid.coordination.requests.reading import MAX_BYTES
 from rapid.errors import BadRequestError, RapidError, RefusedError, StoreError
-from rapid.head.requests.exposure_names import list_names, replace_names
 from rapid.head.requests.open_requests import ANSWER_KEY_FIELD, OpenRequests
 from rapid.head.requests.request_context import RequestContext, require_spec
 from rapid.head.requests.request_handler import RequestHandler
@@ -219,12 +219,7 @@ class RequestIntake:
             await self._refuse(draft_record, fault)
 
     async def _read_spec(self, text: bytes) -> RequestSpec:
-        document = read_json(text)
-        if list_names(document):
-            document = await asyncio.to_thread(
-                replace_names, document, self._context.results, self._context.camera.name
-            )
-        return read_spec(document)
+        return await asyncio.to_thread(read_named_request, text, self._context.results, self._context.camera.name)
 
     async def _refuse(self, draft_record: RequestRecord, fault: RequestFault) -> None:
         log.warning("request refused", request_id=draft_record.request_id, code=fault.code, reason=fault.message)

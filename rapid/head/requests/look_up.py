@@ -20,12 +20,16 @@ class VerdictRequestHandler(RequestHandler):
 
     async def advance(self, now_ms: int) -> None:  # noqa: ARG002 - independent of the time
         """Look the verdict up, and end the request."""
-        self.answer = RequestAnswer(is_complete=False, notes=("No exposure of this name has a verdict yet.",))
-        if summary := await asyncio.to_thread(self._find_summary, str(self.spec.select.verdict)):
+        named_ids = await asyncio.to_thread(self._find_ids, str(self.spec.select.verdict))
+        note = "No exposure of this name has a verdict yet."
+        self.answer = RequestAnswer(is_complete=False, notes=(note,), named_ids=named_ids)
+        if named_ids and (summary := await asyncio.to_thread(self._find_summary, named_ids[-1])):
             for grades in (await self._grade([summary])).values():
                 current = await self._make_current(summary.model_copy(update={"verdict": grades.revised}))
                 verdict = make_exposure_verdict(summary, current)
-                self.answer = RequestAnswer(is_complete=True, verdict=verdict, actions=verdict.actions)
+                self.answer = RequestAnswer(
+                    is_complete=True, verdict=verdict, actions=verdict.actions, named_ids=named_ids
+                )
         await self.end(RequestState.DONE, None)
 
     async def _make_current(self, summary: ExposureSummary) -> CurrentVerdict:
@@ -34,14 +38,13 @@ class VerdictRequestHandler(RequestHandler):
         situation = await asyncio.to_thread(read_situation, results, summary.camera, summary.day_obs, news)
         return make_current_verdict(summary.exposure, summary, situation)
 
-    def _find_summary(self, name: str) -> ExposureSummary | None:
-        results, camera = self._context.results, self._context.camera.name
+    def _find_ids(self, name: str) -> tuple[int, ...]:
         exposure_id = read_range(name)
-        for found_id in (
-            [exposure_id] if isinstance(exposure_id, int) else find_named_exposures(results, camera, name)[-1:]
-        ):
-            versions = [
-                summary for summary in reversed(results.summary_versions(camera, found_id)) if summary.run == PROMPT
-            ]
-            return next(iter(select_main_pipeline_summaries(versions)), None)
-        return None
+        if isinstance(exposure_id, int):
+            return (exposure_id,)
+        return tuple(find_named_exposures(self._context.results, self._context.camera.name, name))
+
+    def _find_summary(self, exposure_id: int) -> ExposureSummary | None:
+        versions = self._context.results.summary_versions(self._context.camera.name, exposure_id)
+        prompt_versions = [summary for summary in reversed(versions) if summary.run == PROMPT]
+        return next(iter(select_main_pipeline_summaries(prompt_versions)), None)

@@ -376,3 +376,16 @@ async def test_hundreds_of_waiting_clients_do_not_delay_others_and_are_woken_at_
     await web.delete(url, headers=AUTH)
     answers = await woken(asyncio.gather(*calls))
     assert {answer.json()["request"]["state"] for answer in answers} == {"cancelled"}
+
+
+async def test_frames_are_named_as_in_the_commands(stage, web):
+    for number in (1, 2, 3):
+        await stage.take(number)
+    await stage.work()
+
+    posted = await web.post("/api/requests", json={"select": {"exposures": ["2..3"]}}, headers=AUTH)
+    assert posted.json()["request"]["spec"]["select"]["exposures"] == [exposure(2), exposure(3)]
+
+    refused = await web.post("/api/requests", json={"select": {"exposures": ["other.fits"]}}, headers=AUTH)
+    assert refused.status_code == 422
+    assert "no processed exposure is called 'other.fits'" in refused.json()["error"]["message"]

@@ -2,10 +2,11 @@
 
 import json
 
+import pytest
 import redis.asyncio
 
 from rapid.coordination.control.store import AsyncControlStore
-from tests.support.head.request_world import exposure
+from tests.support.head.request_world import DAY_OBS, exposure
 from tests.support.waiting import TIMEOUT_S
 
 PREFIX = "rapid:{SmallCam9}:"
@@ -28,6 +29,16 @@ async def test_frames_are_named_by_number_and_single_ccds_are_answered(stage):
 
     record = await ask(stage.url, {"select": {"exposures": ["other.fits"]}})
     assert (record["state"], record["error"]["field"]) == ("refused", "select.exposures.0")
+
+
+@pytest.mark.parametrize(("names", "numbers"), [("2..3", [2, 3]), ([1, f"{DAY_OBS}/3"], [1, 3])])
+async def test_the_client_takes_the_same_names(stage, names, numbers):
+    for number in (1, 2, 3):
+        await stage.take(number)
+    await stage.work()
+
+    request = await stage.client.request(exposures=names, pipeline="quicklook")
+    assert (await request.record()).spec.select.listed() == tuple(map(exposure, numbers))
 
 
 async def test_a_request_sets_the_pattern_unless_it_is_not_valid(stage):

@@ -16,7 +16,7 @@ from rapid.coordination.control.backup import ControlBackup
 from rapid.coordination.control.store import AsyncControlStore
 from rapid.coordination.health import findings
 from rapid.coordination.next_visit.models import NextVisit
-from rapid.coordination.requests.reading import read_request
+from rapid.coordination.requests.reading import read_json, read_spec
 from rapid.coordination.requests.store import AsyncRequestQueue
 from rapid.definitions.exposure.arrival_stamp import ArrivalStamp
 from rapid.definitions.exposure.models import ExposureInfo
@@ -310,7 +310,7 @@ async def test_wind_starts_one_analysis_and_an_outage_of_the_archive_does_not_en
     inbox = AsyncRequestQueue(night.job_queue.connection, CAMERA.name)
     await inbox.open_inbox()
     (post,) = await inbox.next_posts()
-    spec = read_request(post.fields["request"])
+    spec = read_spec(read_json(post.fields["request"]))
     assert (post.entry_id, spec.analysis) == (alert.request_id, "wind_forecast")
     assert spec.select.time == (alert.begun_at - timedelta(minutes=30), alert.begun_at)
 

@@ -10,7 +10,7 @@ from rapid.coordination.requests.checks import check_spec
 from rapid.coordination.requests.errors import BadRequestError
 from rapid.coordination.requests.models import RequestSpec, request_schema
 from rapid.coordination.requests.query import read_data_query
-from rapid.coordination.requests.reading import MAX_BYTES, read_request
+from rapid.coordination.requests.reading import MAX_BYTES, read_json, read_spec
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.pipeline.store import packaged_pipeline_registry
 from rapid.display.api.uws import JobRequest, read_job
@@ -34,6 +34,10 @@ REQUEST_LIKE = st.dictionaries(
 )
 VALID_SELECT = {"select": {"exposures": [2026112000001]}}
 FUZZ_SETTINGS = settings(max_examples=300, deadline=None, suppress_health_check=[HealthCheck.too_slow])
+
+
+def read_request(text):
+    return read_spec(read_json(text))
 
 
 def catch_error(do):
