@@ -8,7 +8,7 @@ import typer
 from rapid.base.text.plain_text import one_line
 from rapid.cli.options import AsJson
 from rapid.cli.output import print_result
-from rapid.cli.stores import DataStores
+from rapid.cli.stores import DataStores, Stores
 
 if TYPE_CHECKING:
     from payloads.focus.surface_models import FocusSurface
@@ -39,24 +39,26 @@ def focus(
     state = store.read_state()
     surface = store.read_newest_surface(state)
     if stores.camera.has_hexapod and surface is not None:  # Its verdicts advise the moves.
-        print_result({"surface": surface}, "\n".join(_format_surface(surface)), as_json=as_json)
+        print_result({"surface": surface}, "\n".join(map(one_line, _format_surface(surface, stores))), as_json=as_json)
         return
 
     advice = store.advise(state, physical_filter=physical_filter, temperature_c=temperature)
     advice = mark_acknowledged(advice, stores.results, stores.camera.name).model_copy(update={"surface": surface})
-    print_result(advice, "\n".join(map(one_line, _format_lines(advice))), as_json=as_json)
+    print_result(advice, "\n".join(map(one_line, _format_lines(advice, stores))), as_json=as_json)
 
 
-def _format_surface(surface: "FocusSurface") -> Iterator[str]:
+def _format_surface(surface: "FocusSurface", stores: Stores) -> Iterator[str]:
     from payloads.focus.tilt import format_with_error
+    from rapid.stores.results.named_exposures import read_short_name
 
-    yield f"From the sweep of {surface.exposures[0]} to {surface.exposures[-1]}: {surface.note}"
+    first, last = (read_short_name(stores.results, stores.camera.name, surface.exposures[end]) for end in (0, -1))
+    yield f"From the sweep of {first} to {last}: {surface.note}"
     yield "Best focus relative to the middle of the field:"
     for part in surface.parts:
         yield f"{part.name}: {format_with_error(part.offset, part.error)} {surface.unit}"
 
 
-def _format_lines(advice: "FocusAdvice") -> Iterator[str]:
+def _format_lines(advice: "FocusAdvice", stores: Stores) -> Iterator[str]:
     yield advice.message
     if advice.exposure_id is not None:
         when = f" on {advice.begin:%Y-%m-%d at %H:%M} UTC" if advice.begin else ""
@@ -68,7 +70,7 @@ def _format_lines(advice: "FocusAdvice") -> Iterator[str]:
         filters = f"{name or 'no filter'} from {advice.reference_filter or 'no filter'}"
         yield f"Offset of {filters}: {_format_term(offset, advice.unit)}."
     if advice.surface:
-        yield from _format_surface(advice.surface)
+        yield from _format_surface(advice.surface, stores)
 
 
 def _format_term(term: "LearnedTerm", unit: str) -> str:

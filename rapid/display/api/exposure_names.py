@@ -11,10 +11,10 @@ from rapid.coordination.requests.selection import MAX_EXPOSURES
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.identifier_fields import AS_DAY
 from rapid.definitions.exposure.ids import N_SEQ_NUMS, make_exposure_id
-from rapid.definitions.exposure.names import has_real_seq_num, short_name_exposure
+from rapid.definitions.exposure.names import has_real_seq_num
 from rapid.display.live.reader import EventReader
 from rapid.errors import BadRequestError, RefusedError
-from rapid.stores.results.named_exposures import find_named_exposures
+from rapid.stores.results.named_exposures import find_named_exposures, read_short_name
 from rapid.stores.results.store import ResultsStore
 
 MAX_TEXT_LENGTH = 20_000
@@ -105,12 +105,9 @@ def exposure_name_routes(reader: EventReader) -> APIRouter:
         ids: Annotated[list[int], Query(max_length=MAX_EXPOSURES, description="Exposure ids; may be repeated.")],
     ) -> dict[int, str]:
         """Return the short name of each exposure: its sequence number, a short file name, or its start in UTC."""
-
-        def name(exposure_id: int) -> str:
-            versions = results.summary_versions(camera.name, exposure_id)
-            return short_name_exposure(exposure_id, versions[0].info if versions else {})
-
-        return await reader.query_results(lambda: {one: name(one) for one in ids if 0 < one <= 2**53})
+        return await reader.query_results(
+            lambda: {one: read_short_name(results, camera.name, one) for one in ids if 0 < one <= 2**53}
+        )
 
     @router.get("/find", summary="The exposures of some names")
     async def find(

@@ -11,7 +11,7 @@ from rapid.base.runtime.clock import utc_now
 from rapid.base.runtime.iterables import drop_repeats
 from rapid.definitions.exposure.detector_files import split_uri
 from rapid.definitions.exposure.identifier_parsing import parse_day
-from rapid.definitions.exposure.names import has_real_seq_num, name_exposure, strip_raw_ending
+from rapid.definitions.exposure.names import has_real_seq_num, name_exposure, short_name_exposure, strip_raw_ending
 from rapid.definitions.exposure.naming import parse_raw_name
 from rapid.definitions.exposure.times import date_to_day_obs, last_night, tai_to_utc
 from rapid.errors import RefusedError
@@ -76,6 +76,12 @@ def find_named_exposures(
             break
     _refuse_several([matches[0] for matches in found] or shortened, text)
     return [one.exposure for one in (found[0] if found else shortened)]
+
+
+def read_short_name(results: ResultsStore, camera: str, exposure_id: int) -> str:
+    """Return the short name of the exposure with an id, which `find_named_exposures` takes."""
+    versions = results.summary_versions(camera, exposure_id)
+    return short_name_exposure(exposure_id, versions[0].info if versions else {})
 
 
 def _choose_nights(nights: Sequence[int], text: str) -> list[int]:

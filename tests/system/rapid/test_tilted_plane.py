@@ -1,6 +1,7 @@
 """Stars that batoid has traced through tilted optics give the tilt, and an uneven elongation is not blamed on the mount."""
 
 import json
+import re
 
 import httpx
 import numpy as np
@@ -28,7 +29,9 @@ def test_the_command_a_request_the_metrics_and_the_page_give_the_tilt_of_a_turne
 
         wait_until(is_measured, timeout_s=180)
         surface = json.loads(system.rapid("focus", "--json"))["surface"]
-        selection = [word for exposure in surface["exposures"] for word in ("-e", exposure)]
+        first, last = re.search(r"From the sweep of (\S+) to (\S+):", system.rapid("focus")).groups()
+        assert str(surface["exposures"][0]) not in first
+        selection = ["-e", f"{first}..{last}"]
         answer = json.loads(
             system.rapid("request", "submit", *selection, "--combine", "focus_sweep", "--wait", "--json")
         )["answer"]
