@@ -192,6 +192,13 @@ def test_a_faulty_ccd_is_marked_and_no_pattern_is_offered_twice(open_page, share
     expect(page.locator("#common-patterns button", has_text=re.compile(" 9$"))).to_have_text(["all 9"])
 
 
+@pytest.mark.parametrize("url", [DEAD_AMPLIFIER + 1], indirect=True)
+def test_an_amplifier_can_be_excluded_from_an_earlier_exposure(open_page, url):
+    page = open_page(f"{url}/exposure/{FIRST + DEAD_AMPLIFIER}")
+    expect(page.locator("#verdict-currency")).to_have_text("Earlier exposure.")
+    expect(page.locator("#exclude-amplifiers")).to_be_visible()
+
+
 def test_a_phone_has_room_for_the_verdict_beside_its_actions(open_page, shared_url):
     page = open_page(shared_url, width=390, height=844)
     expect(page.locator("#exclude-amplifiers")).to_be_visible()
