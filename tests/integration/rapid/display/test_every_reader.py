@@ -5,6 +5,7 @@ The pages are opened once, so each must learn of an event by itself.
 
 import csv
 import json
+import os
 import re
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack
@@ -15,10 +16,8 @@ import httpx
 import pytest
 from playwright.sync_api import Page
 from pydantic import SecretStr
-from typer.testing import CliRunner
 
 from payloads.verdict.verdict import Verdict
-from rapid.cli import app
 from rapid.client import RapidClient
 from rapid.client.errors import NoAnswerError
 from rapid.client.tables import RapidData
@@ -28,6 +27,7 @@ from tests.support.alerts.orders import make_defocus
 from tests.support.display.request_server_thread import RequestServerThread
 from tests.support.display.stage import DAY_OBS, HEAD, TOKEN, Stage, serve_display
 from tests.support.features import make_features
+from tests.support.fork_server import run_rapid
 from tests.support.waiting import TIMEOUT_S, wait_until
 
 pytestmark = [pytest.mark.browser, pytest.mark.slow("fifteen events and twenty readers"), pytest.mark.timeout(900)]
@@ -95,7 +95,7 @@ class Night:
     def run(self, *words: str) -> str:
         settings = self.stage.settings
         environment = {"RAPID_CAMERA": "LATISS", "RAPID_REDIS_URL": settings.redis_url}
-        return CliRunner().invoke(app, words, env=environment | {"RAPID_RESULTS_URL": settings.results_url}).stdout
+        return run_rapid(*words, env=os.environ | environment | {"RAPID_RESULTS_URL": settings.results_url}).stdout
 
     def find(self, rows: list[dict]) -> dict:
         return next(row for row in rows if int(row["exposure_id"]) == self.exposure_id)
