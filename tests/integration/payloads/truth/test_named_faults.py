@@ -29,7 +29,7 @@ FAULTS = {
     "dome": (Change("dim", left, 0.17), "bad", "on the left", "dark_part.edge"),
     "ice": (Change("dim", lambda u, v: np.hypot(u, v) < 0.6, 0.3), "bad", "in the centre", "dark_part.centre"),
     "sticking shutter": (Change("dim", lambda u, v: (u + 1) / 2 + 0 * v, 0.3), "bad", "on the right", "dark_part.edge"),
-    "frost": (Change("veil", everywhere, 0.65), "bad", "are not found", "stars_missing.field"),
+    "frost": (Change("veil", everywhere, 0.65), "bad", "are not found", "stars_missing.region"),
     "satellite": (Change("glow", line, 3.0), "good", "satellite", "streaks.streak"),
     "ghost": (Change("glow", disc, 0.8), "good", "at the top right", "stray_light.new"),
     "cloud": (Change("cloud", everywhere, 0.3), "bad", "1.3 mag", "clouds.thick"),
@@ -53,6 +53,8 @@ FAULTS = {
 @pytest.mark.parametrize("name", FAULTS)
 def test_one_ccd_is_enough_to_name_the_fault(telescope, name, has_catalogue):
     change, judgement, phrase, remedy = FAULTS[name]
+    if name == "frost" and has_catalogue:  # Too few stars are left to match the catalogue, and so to look for each one.
+        remedy = "stars_missing.field"
     what = replace(make_untouched(1), changes=(change,), has_catalogue=has_catalogue)
     verdict = judge_changed_exposure(what, telescope.take(what)).verdict
     assert (verdict.judgement, phrase in verdict.reason, name_first_cause(verdict)) == (judgement, True, remedy), (

@@ -84,7 +84,7 @@ FAULTS = {
     "lamp": lambda scene, s: replace(scene, sky=scene.sky + 15 * s**2),
     "noise": lambda scene, s: replace(scene, extra_variance=30_000 * s**2),
     "tails": lambda scene, s: replace(scene, in_tails=0.6 * s),
-    "frost": lambda scene, s: replace(scene, stars_left=1 - s),
+    "frost": lambda scene, s: add_region(replace(scene, stars_left=1 - s), "starless", s, unusable=s),
     "pointing": lambda scene, s: add_sources(scene, pointing_offset_arcsec=700 * s),
     "jump": lambda scene, s: add_sources(scene, double_fraction=s, double_distance_arcsec=9.0),
     "trails": lambda scene, s: add_sources(scene, trail_fraction=s, trail_length_arcsec=20.0),
