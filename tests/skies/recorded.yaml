@@ -525,7 +525,7 @@ night_hd189733:
   alerts: 0 too many
   as fractions: right
   cut into CCDs: 'wrong: CCD Image 426.fit'
-  turned: 'wrong: CCD Image 426.fit'
+  turned: right
   with a faint sky above a pedestal: right
   with a higher bias: right
   with few keys: right
@@ -618,7 +618,7 @@ night_neossat:
   NEOS_SCI_2022001031905.fits: good
   NEOS_SCI_2022001031932.fits: good
   NEOS_SCI_2022001031959.fits: usable
-  NEOS_SCI_2022001032026.fits: usable
+  NEOS_SCI_2022001032026.fits: good
   NEOS_SCI_2022001032053.fits: usable
   alerts: 0 too many
 night_nickel:
