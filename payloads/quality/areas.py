@@ -12,7 +12,7 @@ For the brightest unsaturated sources, with which other exposures of the field a
 
 * ``star_x``, ``star_y`` [px];
 * ``star_mag``, ``star_core_mag``: total and core instrumental magnitudes, equal for the CCD's typical star.
-  ``star_mag`` is None for sources that are not stars;
+  ``star_mag`` is None for sources that are not stars. Both are None for sharp sources that may be stars or hits;
 * ``star_range_mag``: the bright and the faint magnitude limit between which this list of sources is complete.
 
 ``halo`` has the light around bright stars, relative to their cores, and its error. The columns ``region_*`` are those of
@@ -33,7 +33,7 @@ from numpy.typing import NDArray
 
 from payloads.astrometry.matching import AstrometricSolution
 from payloads.astrometry.projections import project
-from payloads.gaussian import SIGMA_TO_FWHM
+from payloads.gaussian import MAX_HIT_FWHM_PX, SIGMA_TO_FWHM
 from payloads.mask import BAD, CR, NO_DATA, SAT, SUSPECT, UNMASKEDNAN
 from payloads.quality import area_grid
 from payloads.quality.area_grid import (
@@ -290,6 +290,22 @@ def _is_resolved(measured: MeasuredImage, positions: Array) -> NDArray[np.bool_]
     return np.asarray(~stars.is_psf[nearest[:, 0]] & (sigma_px[:, 0] > MIN_RESOLVED_RATIO * local_sigma_px))
 
 
+def _list_doubtful_hits(measured: MeasuredImage, n: int) -> Array:
+    """Return the positions of up to ``n`` spikes, and as many masked cosmic rays, if the stars are as sharp as these.
+
+    A known star at such a place is not missing.
+    """
+    spikes = measured.quality.spikes
+    if spikes is None or SIGMA_TO_FWHM * measured.sigma_px >= MAX_HIT_FWHM_PX:
+        return np.zeros((0, 2))
+
+    positions = np.column_stack((spikes.x, spikes.y))[:n]
+    if measured.mask is None:
+        return positions
+    *_, centres = cv2.connectedComponentsWithStats((measured.mask & CR != 0).view(np.uint8))
+    return np.vstack((positions, centres[1 : n + 1]))  # The first component is the background.
+
+
 def _brightest_source_columns(measured: MeasuredImage, n: int) -> Columns:
     positions = measured.sources[: 3 * n]
     total_mag, core_mag, is_saturated = measured.magnitudes_at(positions)
@@ -303,11 +319,13 @@ def _brightest_source_columns(measured: MeasuredImage, n: int) -> Columns:
     faint_limit_mag = min(
         measured.completeness_mag, float(finite_mag[-10:].min()) - MARGIN_MAG if is_truncated else math.inf
     )
+    doubtful = _list_doubtful_hits(measured, n)
+    x, y = measured.to_detector_pixels(np.vstack((positions[listed_indices], doubtful))).T
     return {
-        "star_x": to_column(positions[listed_indices, 0], 1),
-        "star_y": to_column(measured.to_detector_pixels(positions)[listed_indices, 1], 1),
-        "star_mag": to_column(total_mag[listed_indices]),
-        "star_core_mag": to_column(core_mag[listed_indices]),
+        "star_x": to_column(x, 1),
+        "star_y": to_column(y, 1),
+        "star_mag": to_column(total_mag[listed_indices]) + [None] * len(doubtful),
+        "star_core_mag": to_column(core_mag[listed_indices]) + [None] * len(doubtful),
         "star_range_mag": to_column(np.array([bright_limit_mag, faint_limit_mag])),
     }
 

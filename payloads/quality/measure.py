@@ -68,6 +68,8 @@ class QualityResult:
         The image without diffuse light, colours, or hot pixels and cosmic rays, if the stars were measured on that.
     may_be_hits
         Whether the PSF stars are so sharp or so few that this image alone cannot tell them from cosmic rays.
+    spikes
+        The detections that were taken for hot pixels or cosmic rays; None if there is no PSF.
     note
         Reason why there is no PSF, for users; empty if there is one.
     """
@@ -84,6 +86,7 @@ class QualityResult:
     repaired_image: NDArray[np.float32] | None = None
     may_be_hits: bool = False
     n_stars: int = 0
+    spikes: Sources | None = None
 
     @property
     def has_psf(self) -> bool:
@@ -185,7 +188,7 @@ def measure_quality(
     mask = None if mask is None else np.ascontiguousarray(mask, dtype=np.int32)
     factor = settings.bin_factor or choose_bin_factor(pixel_scale_arcsec, *image.shape)
     original_image = image
-    image, sky, sources, morphology, has_many_spikes = search_sources(
+    image, sky, sources, morphology, has_many_spikes, spikes = search_sources(
         image,
         mask,
         factor=factor,
@@ -269,4 +272,5 @@ def measure_quality(
         repaired_image,
         may_be_hits,
         n_stars,
+        spikes,
     )

@@ -20,7 +20,7 @@ from payloads.quality.sky import (
     measure_sky,
     sky_level_at,
 )
-from payloads.quality.spikes import remove_spikes
+from payloads.quality.spikes import find_spikes
 from payloads.quality.star_evidence import StarEvidence
 from payloads.quality.white_balance import balance_colours
 from payloads.small_blocks import SmallBlocks
@@ -41,6 +41,8 @@ class FoundSources(NamedTuple):
     ----------
     image : ndarray of shape (height, width), float32
         The image on which to measure them: the original, or a copy without its diffuse light and with grey stars.
+    spikes
+        The detections that were taken for hot pixels or cosmic rays. Undersampled stars can be among them.
     """
 
     image: NDArray[np.float32]
@@ -48,6 +50,7 @@ class FoundSources(NamedTuple):
     sources: Sources
     morphology: Morphology
     has_many_spikes: bool
+    spikes: Sources
 
 
 def _select_compact(sources: Sources, image: NDArray[np.float32], sky: SkyBackground) -> Sources:
@@ -99,20 +102,21 @@ def search_sources(
         )
         detections = detect_sources(sky, threshold_sigma=threshold_sigma)
         if sky.level is None:
-            return FoundSources(image, sky, detections, Morphology(), has_many_spikes=False)
+            return FoundSources(image, sky, detections, Morphology(), has_many_spikes=False, spikes=detections)
         pixels = image
         if has_colour_filters:
-            pixels = balance_colours(image, mask, sky, remove_spikes(detections, image, mask, sky))
+            pixels = balance_colours(image, mask, sky, detections.select(~find_spikes(detections, image, mask, sky)))
         if sky.has_diffuse_light:
             pixels, sky = flatten_background(pixels, sky)
-        sources = remove_spikes(detections, pixels, mask, sky)
-        has_many_spikes = len(detections) - len(sources) > MAX_SPIKE_RATIO * len(sources)
+        is_spike = find_spikes(detections, pixels, mask, sky)
+        sources, spikes = detections.select(~is_spike), detections.select(is_spike)
+        has_many_spikes = len(spikes) > MAX_SPIKE_RATIO * len(sources)
         if is_finest := min_box_px < MIN_BOX_PX or sky.is_refined:
             sources = _select_compact(sources, pixels, sky)
         morphology = measure_morphology(StarEvidence(pixels, sky, sources, gain), mask, may_hide_sources=not is_finest)
         if morphology.planet is not None:
             sources = sources.select(~morphology.planet.contains(sources.x, sources.y))
-        return FoundSources(pixels, sky, sources, morphology, has_many_spikes)
+        return FoundSources(pixels, sky, sources, morphology, has_many_spikes, spikes)
 
     # The knots of a bright nebula outshine its stars. Finer cells follow them, but would break up rings and discs.
     fine = search(MIN_BOX_PX, refines_rough_sky=has_compact_stars)

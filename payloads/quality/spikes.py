@@ -81,10 +81,10 @@ def is_narrow(sources: Sources, sky: SkyBackground) -> NDArray[np.bool_]:
     return np.asarray(sources.sigma_px**2 < MAX_WIDTH_BLOCKS * sky.bin_factor * sources.major_px)
 
 
-def remove_spikes(
+def find_spikes(
     sources: Sources, image: NDArray[np.float32], mask: NDArray[np.int32] | None, sky: SkyBackground
-) -> Sources:
-    """Return the sources that are neither hot pixels nor cosmic rays, nor bright rows or columns at the edge."""
+) -> NDArray[np.bool_]:
+    """Return which detections are hot pixels, cosmic rays, or bright rows or columns at the edge."""
     narrow_indices = np.flatnonzero(is_narrow(sources, sky))
     x, y, is_spike = sources.x[narrow_indices], sources.y[narrow_indices], np.zeros(len(narrow_indices), dtype=bool)
     mask_bits, search_radius_px = NO_MASK if mask is None else mask, max(2, sky.bin_factor // 2)
@@ -92,7 +92,7 @@ def remove_spikes(
     height, width = image.shape
     keep = np.minimum.reduce((sources.x, sources.y, width - 1 - sources.x, height - 1 - sources.y)) > EDGE_PX
     keep[narrow_indices[is_spike]] = False
-    return sources.select(keep)
+    return np.asarray(~keep)
 
 
 def repair_warm_pixels(image: NDArray[np.float32], *, level: float, noise: float) -> NDArray[np.float32]:
