@@ -115,7 +115,9 @@ def find_elongation(signals: Signals) -> Finding | None:
     if finding is None:
         return None
     if signals.features.has_doubtful_psf:  # A galaxy is just as elongated in every exposure.
-        return finding.as_variant("unconfirmed")
+        ellipticity = signals.features.psf.ellipticity if signals.features.psf else None
+        is_round = ellipticity is not None and ellipticity.value <= BaselineQuantity.ELLIPTICITY.value.maximum
+        return None if is_round and not finding.is_significant else finding.as_variant("unconfirmed")
 
     is_persistent = signals.blur.is_elongation_persistent(is_significant=finding.is_significant)
     if is_persistent and signals.blur.is_elongation_constant:
