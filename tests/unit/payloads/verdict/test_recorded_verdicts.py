@@ -114,6 +114,7 @@ def test_every_message_is_recorded_unless_its_cause_has_a_test_file():
     messages -= {("deliberate_defocus", "sweep_short")}  # See test_unfinished_sweep.py.
     messages -= {("unnamed_filter", "steady")}  # See test_sky_and_measurement.py.
     messages -= {("aberrations", "uneven")}  # See test_tilted_plane.py.
+    messages -= {("motion", "unconfirmed")}  # See test_shape_signatures.py.
     messages -= {("focus", "focuser")}  # See test_focuser.py.
     messages -= {tuple(name.split(".")) for name in SERIES}
     assert messages - {(cause["kind"], cause["variant"]) for cause in causes} == set()

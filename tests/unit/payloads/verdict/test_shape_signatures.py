@@ -172,6 +172,11 @@ def test_one_unconfirmed_source_is_no_evidence_of_a_tracking_error():
     assert not judge_last([make_single_source(index, ellipticity=0.7) for index in range(4)]).advice
 
 
+def test_one_nearly_round_source_is_not_called_elongated():
+    verdict = judge_last([make_features(0, setup={"ra_deg": 120.0}), make_single_source(1, ellipticity=0.13)])
+    assert "motion" not in {cause.kind for cause in verdict.causes}
+
+
 def test_the_reported_growth_includes_that_from_an_elongation():
     verdict = judge_last([*make_steady_series(), make_features(12, fwhm=7.5, ellipticity=0.55)])
     assert "the FWHM is 200 % above" in verdict.text
