@@ -41,7 +41,7 @@ class Scene:
     @property
     def effective_time(self):
         """The true effective exposure time, relative to a faultless exposure."""
-        area = 1.0 - sum(region.loss.value for region in self.regions.values())
+        area = max(0.0, 1.0 - sum(region.loss.value for region in self.regions.values()))
         return (self.light * (1.0 - self.in_tails) * 2.5 / self.fwhm) ** 2 * area * Scene().variance / self.variance
 
     def measure(self, index, rng, *, is_survey=False):
