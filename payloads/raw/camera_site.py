@@ -195,7 +195,8 @@ def _find_night_turn(values: HeaderValues, exposures: Sequence[SkyExposure]) -> 
     if not any(PACIFIC_NIGHT_UTC_H[0] <= hour <= PACIFIC_NIGHT_UTC_H[1] for hour in hours):
         return None
     gap_h, last_h = max((later - earlier, earlier) for earlier, later in pairwise([*hours, hours[0] + 24]))
-    return float(round(last_h + gap_h / 2) % 24), "the middle of the daily gap between the exposures"
+    # Rounding up to midnight would change the date of a first frame just before noon UTC, and with it the exposure ids.
+    return float(math.floor(last_h + gap_h / 2) % 24), "the middle of the daily gap between the exposures"
 
 
 def _list_sky_exposures(files: Sequence[SampleRaw]) -> list[SkyExposure]:

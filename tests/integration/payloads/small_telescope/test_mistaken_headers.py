@@ -82,6 +82,16 @@ def test_a_night_in_australia_is_one_night_without_a_site(camera, local_times):
     assert [read(path, definition).day_obs for path in paths] == [20261121] * 2
 
 
+@pytest.mark.parametrize(("minutes_after_noon_utc", "day_obs"), [(-45, 20261120), (-15, 20261120), (15, 20261121)])
+def test_a_first_frame_near_noon_utc_keeps_the_default_date_for_its_whole_night(
+    camera, minutes_after_noon_utc, day_obs
+):
+    start = 14 * 60 + minutes_after_noon_utc
+    first, later = camera.take("first", start, 300.0), camera.take("later", start + 180, 300.0)
+    definition = infer_camera([first], camera.folder).camera
+    assert [read(path, definition).day_obs for path in (first, later)] == [day_obs] * 2
+
+
 @pytest.mark.slow("starts the command")
 def test_an_unnamed_filter_has_its_own_stack_and_a_snapshot_has_none(camera):
     for n in range(3):
