@@ -1,7 +1,8 @@
 """An embedded Valkey (Redis-compatible) server, which holds the job queue when everything runs on one machine.
 
-It writes an append-only file, so that a restart or a kill loses no data, and listens only on loopback. A data directory
-has one server: if an older one is still running after its owner was killed, it is stopped first.
+It listens only on loopback. Its append-only file keeps the data over a restart. A kill or a power cut can lose the writes
+of the last two seconds, and the head then enqueues the lost jobs again. A data directory has one server: if an older one
+is still running after its owner was killed, it is stopped first.
 """
 
 import contextlib

@@ -125,6 +125,9 @@ class FaultInjector:
             case FullDisk(for_s=for_s):
                 self._join_at_finish(processes.fill_disk(pid, for_s))
             case OutageFault(for_s=for_s) | PowerCut(for_s=for_s):
+                if isinstance(fault, PowerCut) and fault.lost_since:
+                    # The file must have the exposure's first write, because it is cut there.
+                    processes.wait_for_append_only_file(self.supervisor.redis_url, self.timeout_s)
                 self.supervisor.delay_restart(name, for_s)
                 processes.signal_process(pid, signal.SIGKILL)
                 self.supervisor.wait_for_end(name, pid, timeout_s=self.timeout_s)

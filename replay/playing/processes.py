@@ -10,7 +10,10 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import psutil
+import redis
 import structlog
+
+from rapid.errors import StoreError
 
 CYCLE_S = 0.1
 """Duration of one stop-and-run cycle of a slowed process [s]."""
@@ -106,6 +109,24 @@ def fill_disk(pid: int, for_s: float) -> threading.Timer:
     timer.daemon = True
     timer.start()
     return timer
+
+
+def wait_for_append_only_file(url: str, timeout_s: float) -> None:
+    """Wait until a Valkey's append-only file has all writes so far.
+
+    While its disk is busy, the server keeps up to two seconds of acknowledged writes in memory.
+
+    Raises
+    ------
+    StoreError
+        Raised if they are not on the disk in time.
+    """
+    with redis.Redis.from_url(url, single_connection_client=True, socket_timeout=2 * timeout_s) as client:
+        # WAITAOF waits only for the last write of its own connection, so make one that leaves no key behind.
+        client.eval("redis.call('SET', KEYS[1], 1) redis.call('DEL', KEYS[1])", 1, "replay:last_write")
+        is_written, _ = client.waitaof(1, 0, round(timeout_s * 1000))
+    if not is_written:
+        raise StoreError(f"Valkey has not written its append-only file within {timeout_s:g} s")
 
 
 def truncate_append_only_file(folder: Path, *, lost_bytes: int = 0, since: bytes = b"") -> None:

@@ -17,6 +17,7 @@ from rapid.base.runtime.tasks import background_tasks
 from rapid.stores.results.store import open_results
 from rapid.system.settings import make_settings
 from rapid.system.supervisor import Supervisor
+from replay.playing.processes import wait_for_append_only_file
 from tests.support.season import NIGHT, fill_season
 from tests.support.waiting import TIMEOUT_S
 
@@ -119,6 +120,7 @@ class Crowd:
                 await pause(0.2)
             await self.observe("in the crowd", 9)
             cpu_s = sum(display.cpu_times()[:2])
+            await asyncio.to_thread(wait_for_append_only_file, self.roles.redis_url, TIMEOUT_S)
             self.roles.delay_restart("valkey", 6.0)
             psutil.Process(valkey_pid := self.roles.processes()["valkey"]).kill()
             await asyncio.to_thread(self.roles.wait_for_process, "valkey", timeout_s=TIMEOUT_S, other_than=valkey_pid)

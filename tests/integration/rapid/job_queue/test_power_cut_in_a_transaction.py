@@ -6,7 +6,9 @@ import pytest
 import redis
 
 from rapid.job_queue.valkey import cut_unfinished_transaction
+from replay.playing.processes import wait_for_append_only_file
 from tests.support.valkey import serve_valkey
+from tests.support.waiting import TIMEOUT_S
 
 
 def command(*words: str) -> bytes:
@@ -42,7 +44,7 @@ def test_the_server_applies_none_of_it_in_two_starts(tmp_path: Path) -> None:
             server.start()
             with redis.Redis.from_url(server.url) as client:
                 client.set(later, 1)
-                client.execute_command("WAITAOF", 1, 0, 5000)
+            wait_for_append_only_file(server.url, TIMEOUT_S)
             server.kill()
         server.start()
         with redis.Redis.from_url(server.url) as client:

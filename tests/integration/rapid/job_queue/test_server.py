@@ -18,6 +18,7 @@ from rapid.job_queue.library import LIBRARY_NAME
 from rapid.job_queue.models import WorkerMode
 from rapid.job_queue.valkey import SERVER_PORTS, EmbeddedValkey, free_port
 from rapid.stores.results.models import DetectorState
+from replay.playing.processes import wait_for_append_only_file
 from tests.support.job_queue.invariants import PREFIX, check_job_queue
 from tests.support.job_queue.jobs import make_key, make_spec, worker
 from tests.support.valkey import calls_between, serve_valkey
@@ -45,8 +46,7 @@ def test_a_server_gets_an_unused_port(monkeypatch: pytest.MonkeyPatch) -> None:
 
 def restart(server: EmbeddedValkey) -> None:
     """Kill a server after it has written its append-only file, and start it again with the same files and port."""
-    with redis.Redis.from_url(server.url) as client:
-        client.execute_command("WAITAOF", 1, 0, 5000)
+    wait_for_append_only_file(server.url, TIMEOUT_S)
     server.kill()
     server.start()
 

@@ -10,6 +10,7 @@ from payloads.verdict.verdict import Judgement, Verdict
 from rapid.cli import app
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.exposure.identity import choose_camera
+from rapid.definitions.exposure.arrival_stamp import ArrivalStamp
 from rapid.errors import NotFoundError
 from rapid.gather.role import make_event_data
 from rapid.job_queue.client import JobQueue
@@ -17,6 +18,8 @@ from rapid.job_queue.models import BatchKey, BatchSpec, EventKind, WorkerSpec
 from rapid.stores.alerts.models import AlertCondition
 from rapid.stores.alerts.store import AlertStore
 from rapid.stores.results.models import QuarantineRecord
+from rapid.stores.alerts.models import AlertCondition, Severity
+from rapid.stores.alerts.store import AlertStore
 from rapid.stores.results.store import open_results
 from rapid.system.camera_definitions import save_definition, store_definition
 from tests.support.night import adopt_small_camera, make_plan, take_all
@@ -183,3 +186,24 @@ def test_the_measured_rows_are_shown_before_and_after_the_summary(valkey, tmp_pa
         after = status(valkey.url, "TestCam205", "--data", tmp_path).output
     assert "25 % of the rows measured" in before
     assert "25 % of the rows measured" in after
+
+
+def test_old_data_does_not_deny_the_alerts_that_are_firing(valkey, tmp_path):
+    now = datetime.now(UTC)
+    spec = BatchSpec(
+        key=BatchKey(run="prompt", exposure_id=2026112000005, pipeline="quicklook"),
+        raws={0: "/raws/a.fits"},
+        expected={0},
+        camera="TestCam205",
+        image_type="science",
+        info=ArrivalStamp(arrived_at=now, observed_at=now, is_archival=True).to_info(),
+    )
+    with JobQueue(valkey.url, "TestCam205") as job_queue:
+        job_queue.post(spec)
+    with open_results(str(tmp_path / "results.sqlite")) as results:
+        cloud = AlertCondition(key="cloud", severity=Severity.SERIOUS, text="Cloud.", exposure_id=2026112000004)
+        AlertStore(results.engine).reconcile("TestCam205", [cloud], now=now)
+    shown = status(valkey.url, "TestCam205", "--data", tmp_path).output
+    flush(valkey)  # other tests must not claim these jobs
+    assert "alert 1 (serious): Cloud." in shown
+    assert "it raises no new alert. Those of live exposures and of the system still apply." in shown

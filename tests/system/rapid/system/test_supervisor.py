@@ -8,13 +8,13 @@ import sys
 
 import psutil
 import pytest
-import redis
 
 from rapid.job_queue.client import JobQueue
 from rapid.job_queue.models import BatchKey, BatchSpec, EventKind
 from rapid.stores.results.models import DetectorState
 from rapid.system.settings import make_settings
 from rapid.system.supervisor import VALKEY, Supervisor
+from replay.playing.processes import wait_for_append_only_file
 from tests.support.light import use_light_pipelines
 from tests.support.night import adopt_small_camera, make_plan, take_all
 from tests.support.waiting import TIMEOUT_S
@@ -67,13 +67,6 @@ def wait_for_joined(job_queue: JobQueue, *, n: int = 1) -> list[str]:
     pytest.fail(f"{names} joined, not {n}")
 
 
-def wait_for_disk(url: str) -> None:
-    """Wait until all that was written to Valkey is on disk. While a disk is busy, it keeps the last second in memory."""
-    with redis.Redis.from_url(url, single_connection_client=True) as client:
-        client.set("last", 1)
-        assert client.execute_command("WAITAOF", 1, 0, 60_000)[0] == 1
-
-
 def test_roles_and_valkey_end_when_their_supervisor_is_killed(folder):
     with subprocess.Popen(
         [sys.executable, "-c", SUPERVISOR_PROGRAM, str(folder)],
@@ -107,7 +100,7 @@ def test_a_killed_valkey_restores_the_job_queue_and_a_killed_worker_rejoins_it(f
             wait_for_joined(job_queue)
             key = BatchKey(exposure_id=2026112000001, pipeline="quicklook")
             job_queue.post(BatchSpec(key=key, camera="SmallCam9", image_type="science", expected=frozenset({94})))
-            wait_for_disk(supervisor.redis_url)
+            wait_for_append_only_file(supervisor.redis_url, TIMEOUT_S)
             before = supervisor.processes()
             os.kill(before[VALKEY], signal.SIGKILL)
             supervisor.wait_for_process(VALKEY, timeout_s=TIMEOUT_S, other_than=before[VALKEY])
@@ -131,7 +124,8 @@ def test_jobs_lost_in_a_power_cut_are_queued_again(folder):
         with JobQueue(supervisor.redis_url, "SmallCam9") as job_queue:
             science = [{"kind": "science", "n": 1, "physical_filter": "r_57"}]
             (first,) = take_all(make_plan(science), folder / "raws")
-            wait_for_queued(job_queue, first)  # everything from the head's start is on disk by now
+            wait_for_queued(job_queue, first)
+            wait_for_append_only_file(supervisor.redis_url, TIMEOUT_S)
             (log,) = (folder / "data" / "valkey" / "appendonlydir").glob("*.incr.aof")
             synced = log.stat().st_size
             (second,) = take_all(make_plan(science, first_seq_num=2), folder / "raws")

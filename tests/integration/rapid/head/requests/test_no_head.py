@@ -3,13 +3,14 @@
 import threading
 
 import pytest
-import redis
 
 from rapid.client import NoAnswerError, RapidClient
 from rapid.coordination.requests.store import RequestQueue
 from rapid.definitions.camera.names import canonical_name
+from replay.playing.processes import wait_for_append_only_file
 from tests.support.head.request_world import exposure
 from tests.support.valkey import serve_valkey
+from tests.support.waiting import TIMEOUT_S
 
 
 def test_waiting_for_a_request_that_no_head_accepted_explains_that(valkey):
@@ -34,8 +35,7 @@ def test_a_camera_that_is_not_known_here_keeps_its_name():
 def test_an_answer_is_waited_for_while_redis_restarts(tmp_path):
     with serve_valkey(tmp_path) as server, RapidClient(server.url, "LSSTCam", outage_s=0.1) as rapid:
         request = rapid.request(exposures=[2026112000012], accept_s=0)
-        with redis.Redis.from_url(server.url) as client:
-            client.execute_command("WAITAOF", 1, 0, 5000)
+        wait_for_append_only_file(server.url, TIMEOUT_S)
         server.kill()
         restart = threading.Timer(1.0, server.start)
         restart.start()
