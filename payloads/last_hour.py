@@ -121,11 +121,7 @@ def _describe_change(
 
 def _describe_grades(exposures: Sequence[NightExposure], night: NightOfExposures[NightExposure]) -> str:
     grades = Counter(night.get_grade(exposure) for exposure in exposures)
-    counts = ", ".join(
-        f"{grades[grade]} {grade.value.replace('cannot_tell', 'not graded').capitalize()}"
-        for grade in Judgement
-        if grades[grade]
-    )
+    counts = ", ".join(f"{grades[grade]} {grade.word}" for grade in Judgement if grades[grade])
     ranked_causes = []
     for grade in (Judgement.BAD, Judgement.USABLE):
         causes = Counter(night.find_main_cause(one) for one in exposures if night.get_grade(one) is grade)

@@ -47,10 +47,8 @@ def summarise_reason(verdict: Verdict, *, with_numbers: bool = True) -> str:
 
 
 def get_computed_grade(exposure: NightExposure) -> Judgement | None:
-    """Return the grade of an exposure's verdict, or None without one. It is not Good while CCDs are awaited."""
-    if exposure.verdict is None:
-        return None
-    return Judgement.CANNOT_TELL if exposure.verdict.is_checking else exposure.verdict.judgement
+    """Return the grade of an exposure's verdict, or None without one."""
+    return exposure.verdict.counted_grade if exposure.verdict else None
 
 
 class CauseLabel(NamedTuple):

@@ -230,6 +230,11 @@ class Verdict(FrozenModel):
         return self.is_provisional and self.judgement is Judgement.GOOD
 
     @property
+    def counted_grade(self) -> Judgement:
+        """The grade to count and to act on. It is not Good while CCDs are awaited."""
+        return Judgement.CANNOT_TELL if self.is_checking else self.judgement
+
+    @property
     def has_failed(self) -> bool:
         """Whether it only says that an error has prevented a verdict."""
         return any(unmeasured.what == FAILED_VERDICT for unmeasured in self.not_measured)

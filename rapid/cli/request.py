@@ -284,7 +284,7 @@ def _format_details(record: RequestRecord) -> str:
             f"  {exposure.exposure_id}  {exposure.pipeline:12} {exposure.n_finished}/{pluralize(exposure.n_expected, 'detector')}   run {exposure.run}{fwhm_text}"
         )
         lines += [f"      {one_line(exposure.verdict.description)}"] if exposure.verdict else []
-        if exposure.verdict and exposure.current_grade not in {None, exposure.verdict.judgement}:
+        if exposure.verdict and exposure.current_grade not in {None, exposure.verdict.counted_grade}:
             lines.append(f"      The grade that counts now is {exposure.current_grade}.")
         lines += [f"      {name}: {reason}" for name, reason in list(exposure.not_finished.items())[:10]]
     lines += [f"  {exposure_id}  did not arrive" for exposure_id in result.missing[:20]]

@@ -279,20 +279,19 @@ def make_sweep_headline(
         reason = f"The minimum is at the end of or outside the sweep, near {best.position}.{n_points_note}"
     else:
         fwhm_note = f"; the FWHM there is {fwhm:.2f}{size_unit}" if fwhm else ""
-        title, reason = f"Best focus {best.position}", f"± {best.uncertainty}{fwhm_note}.{n_points_note}"
+        title = f"Best focus {best.position}"
+        reason = f"The minimum is at {best.position} ± {best.uncertainty}{fwhm_note}.{n_points_note}"
     if HeadlineStatus.BAD in {headline.mark, headline.so_far}:
         return headline.model_copy(update={"also": [f"{title}: {reason}", *headline.also]})
-    status = HeadlineStatus.USABLE if best.is_outside else HeadlineStatus.GOOD
     is_provisional = headline.so_far is not None
     return headline.model_copy(
         update={
-            "mark": HeadlineStatus.IN_WORK if is_provisional else status,
             "word": f"{title} (provisional)" if is_provisional else title,
             "grade": title,
             "qualifier": "provisional" if is_provisional else "",
             "reason": reason,
             "advice": "" if is_provisional else best.action.text,
-            "is_plain": status is HeadlineStatus.GOOD and not is_provisional,
+            "is_plain": headline.mark is HeadlineStatus.GOOD and not best.is_outside,
             "unchecked": [],
         }
     )

@@ -248,7 +248,7 @@ def read_handover(
 
 def is_good_sky(summary: ExposureSummary) -> bool:
     """Return whether an exposure of the sky is Good, which shows that earlier problems are solved."""
-    return summary.is_sky and summary.verdict is not None and summary.verdict.judgement is Judgement.GOOD
+    return summary.is_sky and summary.verdict is not None and summary.verdict.counted_grade is Judgement.GOOD
 
 
 def list_unsolved(alerts: Sequence[Alert], exposures: Sequence[ExposureSummary]) -> list[Alert]:

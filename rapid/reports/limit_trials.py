@@ -170,7 +170,7 @@ class LimitTrials:
         """Return what a limit on one of the `OBSERVERS_QUANTITIES` would do."""
         opinions, values = read_opinions(self._results, self._camera.name, self._day_obs), self._list_values(quantity)
         verdicts = {one.exposure: verdict for one in self._summaries if (verdict := self._hindsight.get_verdict(one))}
-        computed = {exposure_id: verdict.judgement for exposure_id, verdict in verdicts.items()}
+        computed = {exposure_id: verdict.counted_grade for exposure_id, verdict in verdicts.items()}
 
         tried = dict.fromkeys(_list_beyond(quantity, limit, values), Judgement.BAD)
         may_rise = {one for one, verdict in verdicts.items() if one not in tried and _may_rise(verdict, quantity)}
@@ -180,7 +180,7 @@ class LimitTrials:
             requirements=self._requirements,
             trial=[make_requirement(self._camera.name, quantity, limit, source=TRIAL_SOURCE)],
         ):
-            tried[summary.exposure] = revised.verdict.judgement
+            tried[summary.exposure] = revised.verdict.counted_grade
 
         before, after = (
             {one: opinions.get(one, NO_OPINION).apply(grade) or grade for one, grade in grades.items()}

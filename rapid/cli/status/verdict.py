@@ -74,7 +74,7 @@ def ask_head(job_queue: "JobQueue", batch: "BatchState") -> StatusVerdict | None
         return None
     if verdict is None or (current := verdict.current) is None:
         return None
-    if current.computed_grade and current.computed_grade is not verdict.judgement:  # Hindsight has changed it.
+    if current.computed_grade and current.computed_grade is not verdict.counted_grade:  # Hindsight has changed it.
         return StatusVerdict(
             current, Verdict(judgement=current.computed_grade, reason=capitalise(current.reason)), batch.info
         )

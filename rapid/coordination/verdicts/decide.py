@@ -41,7 +41,7 @@ def make_current_verdict(exposure_id: int, summary: ExposureSummary | None, situ
         That of its main pipeline, with hindsight; None if it has none yet.
     """
     verdict, opinion = summary.verdict if summary else None, situation.opinions.get(exposure_id, NO_OPINION)
-    computed, newest = verdict.judgement if verdict else None, situation.newest
+    computed, newest = verdict.counted_grade if verdict else None, situation.newest
     if exposure_id in newest.later_ids:
         newest = NewestVerdict(currency=Currency.PENDING, note="Its verdict is not final yet.", is_outdated=True)
     elif exposure_id != newest.exposure_id:

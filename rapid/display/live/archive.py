@@ -271,7 +271,7 @@ class NightArchive:
                 raise NotFoundError("exposure", exposure_id, owner=f"the night of {day_obs}")
             processed = [summary for summary in versions if summary.imported_from is None]
             shown = hindsight.revise(select_main_pipeline_summaries(reversed(processed or versions)))
-            grades[exposure_id] = next((summary.verdict.judgement for summary in shown if summary.verdict), None)
+            grades[exposure_id] = next((summary.verdict.counted_grade for summary in shown if summary.verdict), None)
         return grades
 
     async def results(self, exposure_id: int, **selection: Any) -> list[DetectorResult]:

@@ -153,7 +153,7 @@ def make_exposure_answers(
         stored = summary.verdict if summary else None
         graded = grades.get((batch.key.exposure_id, batch.key.pipeline))
         verdict, current = (
-            (graded.verdict, graded.current) if graded else (stored, stored.judgement if stored else None)
+            (graded.verdict, graded.current) if graded else (stored, stored.counted_grade if stored else None)
         )
         statistics = verdict.graded_statistics if verdict else {}
         answers.append(

@@ -50,8 +50,8 @@ def grade_summaries(
         elif not is_fresh:
             revised = _judge_with_hindsight(summary, results, requirements) or verdict
 
-        current = opinions[summary.day_obs].get(summary.exposure, NO_OPINION).apply(revised.judgement)
-        grades[summary.exposure, summary.pipeline] = Grades(verdict, current or revised.judgement, revised)
+        current = opinions[summary.day_obs].get(summary.exposure, NO_OPINION).apply(revised.counted_grade)
+        grades[summary.exposure, summary.pipeline] = Grades(verdict, current or revised.counted_grade, revised)
     return grades
 
 

@@ -43,7 +43,7 @@ def grade_night(results: ResultsStore, camera: str, day_obs: int, summaries: Ite
 def apply_opinions(summaries: Iterable[ExposureSummary], opinions: Opinions) -> Night:
     """Return the night of some summaries with the grades that count."""
     exposures = tuple(select_main_pipeline_summaries(summaries))
-    computed = {summary.exposure: summary.verdict.judgement for summary in exposures if summary.verdict}
+    computed = {summary.exposure: summary.verdict.counted_grade for summary in exposures if summary.verdict}
     return Night(exposures, *decide_grades(opinions, computed))
 
 

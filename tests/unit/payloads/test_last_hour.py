@@ -61,7 +61,7 @@ def test_an_exposure_is_not_counted_as_good_while_its_ccds_are_awaited():
     night = make_night([2.0, 2.0, 2.0])
     pending = NotMeasured(code=UnmeasuredCode.PENDING_DETECTORS, what="CCDs", why="they are late")
     night.exposures[-1].verdict = Verdict(judgement=Judgement.GOOD, not_measured=(pending,))
-    assert "2 Good, 1 Not graded." in describe_last_hour(night).text
+    assert "2 Good, 1 Cannot tell." in describe_last_hour(night).text
     assert night.explain_grade(night.exposures[-1]) == "Some of its CCDs are still awaited."
 
 

@@ -58,7 +58,7 @@ def test_a_second_cause_is_also_reported():
         (
             "good",
             {"best_focus_outside_sweep": True},
-            "usable",
+            "good",
             "Focus not reached",
             "outside the sweep, near +0.032 mm",
         ),

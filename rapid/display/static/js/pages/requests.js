@@ -88,9 +88,9 @@ function bar(record) {
 }
 
 /** The answer in one line, where the list has it. */
-const WORDS = { good: "Good", usable: "Usable", bad: "Bad", cannot_tell: "Cannot tell", in_work: "Checking" };
-/** A provisional Good is not shown as Good, because an outstanding check may yet fail. */
-const shownGrade = ({ judgement, not_measured }) => (judgement === "good" && not_measured.some((one) => one.code === "pending_detectors") ? "in_work" : judgement);
+const WORDS = { good: "Good", usable: "Usable", bad: "Bad", cannot_tell: "Cannot tell" };
+const shownGrade = (one) => one.current_grade ?? one.verdict.judgement;
+const gradeText = (one) => [WORDS[shownGrade(one)], shownGrade(one) === one.verdict.judgement && one.verdict.reason].filter(Boolean).join(": ");
 
 function outcome(record) {
   if (record.error) return el("span", {}, record.error.message);
@@ -112,8 +112,8 @@ function headline(answer) {
   if (answer.redo) parts.push(`${answer.redo.n_redone} of ${pluralize(answer.redo.n_results, "result")} processed again`);
   if (answer.calibs?.length) parts.push(pluralize(answer.calibs.length, "calib"));
   if (!parts.length) parts.push(`${answer.exposures.length} ${answer.exposures.length === 1 ? "exposure" : "exposures"}, ${answer.is_complete ? "complete" : "partial"}`);
-  const judged = answer.exposures.map((one) => one.verdict).filter(Boolean);
-  if (judged.length === 1) parts.push([WORDS[shownGrade(judged[0])], judged[0].reason].filter(Boolean).join(": "));
+  const judged = answer.exposures.filter((one) => one.verdict);
+  if (judged.length === 1) parts.push(gradeText(judged[0]));
   else if (judged.length) parts.push(Object.entries(WORDS).map(([key, word]) => [judged.filter((one) => shownGrade(one) === key).length, word.toLowerCase()]).filter(([n]) => n).map((pair) => pair.join(" ")).join(", "));
   if (answer.missing.length || answer.lacking?.n_exposures) parts.push(`${answer.missing.length || answer.lacking.n_exposures} missing`);
   return parts.join(", ");
@@ -217,7 +217,7 @@ function exposures(list) {
     el("tbody", {}, list.map((one) => el("tr", {},
       el("td", {}, el("a", { href: `/exposure/${one.exposure_id}` }, String(one.exposure_id))), el("td", {}, one.pipeline),
       el("td", {}, el("span", { class: "state", "data-state": one.is_complete ? "complete" : "partial" }, `${one.n_finished}/${one.n_expected}`)),
-      el("td", { class: "wrap" }, one.verdict ? el("span", { class: "mark", "data-mark": shownGrade(one.verdict) }, [WORDS[shownGrade(one.verdict)], one.verdict.reason].filter(Boolean).join(": ")) : DASH),
+      el("td", { class: "wrap" }, one.verdict ? el("span", { class: "mark", "data-mark": shownGrade(one) }, gradeText(one)) : DASH),
       keys.map((key) => el("td", { class: "num" }, number(one.metrics[key], quantityOf(key, camera).decimals))),
       el("td", { class: "wrap" }, unfinished(one)),
       el("td", {}, Object.entries(one.products).flatMap(([kind, key]) => [el("a", { href: productUrl(key) }, kind), " "])))))));
