@@ -13,6 +13,7 @@ from rapid.alerts.monitor import AlertMonitor
 from rapid.alerts.rules import DAY_S, AlertRule
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.ids import make_exposure_id
+from rapid.definitions.exposure.simulated_clock import list_clock_readings, to_night_time
 from rapid.definitions.telemetry import SeriesStatistic
 from rapid.documents import NoExtraFieldsModel
 from rapid.errors import RapidError
@@ -77,7 +78,7 @@ def try_rules(
     trials = {rule.name: RuleTrial(not_tried=_explain_missing_values(rule)) for rule in rules}
 
     stored = iter_summaries(results, camera.name, day_obs=day_obs)
-    exposures = map(AlertExposure.from_summary, stored if summaries is None else summaries)
+    exposures = list(map(AlertExposure.from_summary, stored if summaries is None else summaries))
     for exposure in sorted(exposures, key=lambda exposure: (exposure.is_master, exposure.exposure_id)):
         at = exposure.taken_at
         updates_by_time[at] += [
@@ -89,8 +90,10 @@ def try_rules(
         for moment in _list_times(start, EVALUATION_INTERVAL_S):
             if summaries is None or first <= moment <= last:
                 updates_by_time[moment].append(partial(monitor.update_cadences_since_last_image, moment))
-    for change in NightStateStore(results.engine).between(camera.name, start, start + timedelta(days=1)):
-        updates_by_time[change.at or start].append(partial(monitor.set_night, change))
+    readings = list_clock_readings(exposure.values for exposure in exposures)
+    for change in NightStateStore(results.engine).of_night(camera.name, start, readings):
+        at = to_night_time(change.at or start, readings)
+        updates_by_time[at].append(partial(monitor.set_night, change.model_copy(update={"at": at})))
     for rule, series in ((rule, rule.telemetry) for rule in rules if rule.telemetry):
         moments = _list_times(start, series.every_s)
         try:

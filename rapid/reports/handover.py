@@ -136,18 +136,13 @@ def _read_exclusions(
 
 
 def _read_stops(
-    store: NightStateStore, camera: Camera, day_obs: int, exposures: Sequence[ExposureSummary], *, now: datetime
+    store: NightStateStore, camera: Camera, day_obs: int, exposures: Sequence[ExposureSummary]
 ) -> list[NightStateChange]:
     """Return the pauses and the end of a night that have a reason, oldest first."""
     start = start_of_observing_day(camera, day_obs)
     readings = list_clock_readings(summary.info for summary in exposures)
-    since = readings[0].computer if readings else start
-    return [
-        change
-        for change in store.between(camera.name, since, now)
-        if change.at and change.reason and change.state is not NightState.OBSERVING
-        if start <= to_night_time(change.at, readings) < start + timedelta(days=1)
-    ]
+    changes = store.of_night(camera.name, start, readings)
+    return [change for change in changes if change.reason and change.state is not NightState.OBSERVING]
 
 
 def _list_earlier_nights(results: ResultsStore, camera: str, day_obs: int) -> list[int]:
@@ -161,7 +156,7 @@ def _list_earlier_nights(results: ResultsStore, camera: str, day_obs: int) -> li
 
 
 def _read_earlier_stops(
-    results: ResultsStore, camera: Camera, nights: Sequence[int], *, now: datetime
+    results: ResultsStore, camera: Camera, nights: Sequence[int]
 ) -> dict[int, list[NightStateChange]]:
     store, stops = NightStateStore(results.engine), {}
     for night in nights:
@@ -169,7 +164,7 @@ def _read_earlier_stops(
         last_exposures = []
         with contextlib.suppress(StoreError):  # As above; a real night needs none of them.
             last_exposures = results.summaries(camera.name, day_obs=night, limit=20)[::-1]
-        if of_night := _read_stops(store, camera, night, last_exposures, now=now):
+        if of_night := _read_stops(store, camera, night, last_exposures):
             stops[night] = of_night
     return stops
 
@@ -228,7 +223,7 @@ def read_handover(
         observer_grades=_read_quoted_grades(results, camera.name, [*alerts, *earlier_alerts]),
         clock_readings=list_clock_readings(summary.info for summary in exposures),
         exclusions=_read_exclusions(ExclusionStore(results.engine), camera, day_obs, exposures, now=now),
-        stops=_read_stops(NightStateStore(results.engine), camera, day_obs, exposures, now=now),
+        stops=_read_stops(NightStateStore(results.engine), camera, day_obs, exposures),
         patterns=_list_pattern_periods(exposures),
         focus_position_mm=_last(
             _measurements(sky_exposures, lambda summary: as_finite_float(summary.info.get("focus_z_mm")))
@@ -242,7 +237,7 @@ def read_handover(
         min_transparency=min(transparencies, key=lambda measurement: measurement.value, default=None),
         notes=name_entries(results, notes),
         earlier_notes=name_entries(results, earlier_notes),
-        earlier_stops=_read_earlier_stops(results, camera, earlier_nights, now=now),
+        earlier_stops=_read_earlier_stops(results, camera, earlier_nights),
     )
 
 

@@ -1,12 +1,14 @@
 """The state of the night: observing, paused or ended. Every change is a row in the results store."""
 
-from datetime import datetime
+from collections.abc import Sequence
+from datetime import datetime, timedelta
 from enum import StrEnum
 from typing import Any
 
 import sqlalchemy as sa
 from pydantic import Field
 
+from rapid.definitions.exposure.simulated_clock import ClockReading, to_night_time
 from rapid.documents import FrozenModel
 from rapid.stores.results.alert_schema import night_state as state_changes
 from rapid.stores.results.sql import SqlStore, record_to_row, row_to_record, to_naive_utc
@@ -55,12 +57,14 @@ class NightStateStore(SqlStore):
         self._insert(state_changes, **record_to_row(state_changes, change, camera=camera, by=change.by[:200]))
         return change
 
-    def between(self, camera: str, start: datetime, end: datetime) -> list[NightStateChange]:
-        """Return the changes in a time span, oldest first."""
-        conditions = (
-            state_changes.c.camera == camera,
-            state_changes.c.at >= to_naive_utc(start),
-            state_changes.c.at < to_naive_utc(end),
-        )
-        statement = sa.select(state_changes).where(*conditions).order_by(state_changes.c.id)
-        return self._fetch_records(NightStateChange, statement)
+    def of_night(self, camera: str, start: datetime, readings: Sequence[ClockReading]) -> list[NightStateChange]:
+        """Return the changes in the observing day that begins at ``start``, oldest first.
+
+        They have the computer's time. ``readings`` relate that to the clock of a simulated night.
+        """
+        end = start + timedelta(days=1)
+        conditions = [state_changes.c.at >= to_naive_utc(readings[0].computer if readings else start)]
+        conditions += [] if readings else [state_changes.c.at < to_naive_utc(end)]
+        statement = sa.select(state_changes).filter_by(camera=camera).where(*conditions).order_by(state_changes.c.id)
+        changes = self._fetch_records(NightStateChange, statement)
+        return [change for change in changes if change.at and start <= to_night_time(change.at, readings) < end]

@@ -5,6 +5,7 @@ from datetime import timedelta
 import pytest
 
 from rapid.alerts.past import try_rules
+from rapid.definitions.exposure.arrival_stamp import ArrivalStamp
 from rapid.stores.results.models import DetectorStatus
 from tests.support.alerts.receivers import CAMERA, make_verdict
 from tests.support.alerts.site import FRAMES, Site
@@ -68,6 +69,22 @@ def test_a_dry_run_says_when_an_alert_was_resolved_after_its_relapses(site):
     (alert,) = site.list_alerts()
     (tried,) = try_rules(site.rules, site.results, CAMERA, 20251120, telemetry=None)["bad_exposure"].calls
     assert abs((tried.resolved_at - tried.at) - (alert.resolved_at - alert.begun_at)) <= site.cadence
+
+
+def test_a_dry_run_knows_when_a_simulated_night_was_ended(site):
+    site.now, site.lag = site.now + timedelta(days=200), timedelta(days=200)
+    for _ in range(3):
+        arrived_at = site.now + site.cadence
+        stamp = ArrivalStamp(arrived_at=arrived_at, observed_at=arrived_at - site.lag)
+        site.observe(".", info={"simulated": True} | stamp.to_info())
+
+    def count_lacks_of_images() -> int:
+        return len(try_rules(site.rules, site.results, CAMERA, 20251120, telemetry=None)["no_image"].calls)
+
+    assert count_lacks_of_images() == 1
+    site.wait(1)
+    site.set_night("ended")
+    assert count_lacks_of_images() == 0
 
 
 def test_neither_a_focus_sweep_nor_cloud_resolves_a_focus_alert(site):
