@@ -91,7 +91,9 @@ def _format_newest_exposure(newest_exposure: dict[str, Any], camera: str | None,
         details = f"{one_line(newest_exposure['file_name'])}, {details}"
     lines = [f"Newest exposure {newest_exposure['exposure_id']} ({details}). CCDs: {counts}"]
     if newest_exposure["is_archival"]:
-        lines.append("  It is from an archive, so it raises no alarm.")
+        lines.append(
+            "  It is old data, so it raises no new alert. Those of live exposures and of the system still apply."
+        )
     if recent.verdict is not None:
         notes = [f"  {one_line(why)}" for why in newest_exposure["verdict"]["unmeasured_metrics"]]
         lines[:0] = [*recent.verdict.describe(f" FWHM {recent.fwhm}." if recent.fwhm else ""), *notes]

@@ -189,6 +189,7 @@ def test_the_measured_rows_are_shown_before_and_after_the_summary(valkey, tmp_pa
 
 
 def test_old_data_does_not_deny_the_alerts_that_are_firing(valkey, tmp_path):
+    flush(valkey)  # other tests have left a batch of this exposure
     now = datetime.now(UTC)
     spec = BatchSpec(
         key=BatchKey(run="prompt", exposure_id=2026112000005, pipeline="quicklook"),
