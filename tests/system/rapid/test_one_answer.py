@@ -37,6 +37,11 @@ def take_biases(fleet: Fleet, results: ResultsStore) -> None:
     wait_until(lambda: len(results.calibs(CAMERA, kind="bias")) == 2, "the master biases")
 
 
+def read_calib_ids(results: ResultsStore, exposure_id: int, pipeline: str = "quicklook") -> dict[str, str]:
+    found = results.results(exposure_id, camera=CAMERA, detector=FIRST)
+    return next((result.provenance.calibs for result in found if result.pipeline == pipeline), {})
+
+
 def test_an_undone_exclusion_reaches_the_past_exposures(fleet, results):
     fleet.run("exclude", "add", "R22_S00", "R22_S11/C00", "--reason", "a mistake", "--from", "20261101")
     exposure_id = fleet.take()
@@ -92,6 +97,36 @@ def test_a_master_whose_file_is_lost_is_withdrawn_and_built_again(fleet, results
     (rebuilt,) = wait_until(lambda: results.calibs(CAMERA, kind="bias", detector=FIRST), "the new master")
     assert results.calib(CAMERA, lost.calib_id).state is CalibState.WITHDRAWN
     assert (rebuilt.inputs, (fleet.folder / "data/calibs" / rebuilt.path).exists()) == (lost.inputs, True)
+
+
+def test_an_exposure_is_processed_again_when_all_its_lost_masters_are_rebuilt(fleet, results):
+    with (fleet.folder / f"{CAMERA}.yaml").open("a") as definition:
+        definition.write("apply_late_calibs: true\n")
+    for name in list(fleet.processes):
+        fleet.kill(name)
+        fleet.start(name)
+    take_biases(fleet, results)
+    take_all(make_plan([{"kind": "flat", "n": 3, "physical_filter": "r_57"}], first_seq_num=21), fleet.raws)
+    wait_until(lambda: len(results.calibs(CAMERA, kind="flat")) == 2, "the master flats")
+    lost = results.calibs(CAMERA, detector=FIRST)
+    fleet.kill("worker-a")
+    for record in lost:
+        (fleet.folder / "data/calibs" / record.path).unlink()
+    fleet.start("worker-a")
+
+    exposure_id = fleet.take()
+
+    def has_new_masters() -> bool:
+        newest = {record.kind: record for record in reversed(results.calibs(CAMERA, detector=FIRST))}
+        calib_ids = {kind: record.calib_id for kind, record in newest.items()}
+        return (
+            newest.keys() == {"bias", "flat"}
+            and read_calib_ids(results, newest["flat"].build_exposure, "build_flat") == {"bias": calib_ids["bias"]}
+            and read_calib_ids(results, exposure_id) == calib_ids
+        )
+
+    wait_until(has_new_masters, "the exposure with the new masters")
+    assert all(results.calib(CAMERA, record.calib_id).has_lost_file for record in lost)
 
 
 def test_no_master_is_certified_that_only_its_worker_can_read(fleet, results):
