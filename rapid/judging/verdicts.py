@@ -154,6 +154,10 @@ def measure_features(
     in_night = store.place_in_night(summary)
     table, setup = ExposureTable(store.references_tonight(in_night)), read_setup(summary, camera)
     tonight = table.select(table.is_valid)
+    of_other_pipelines = results.summaries_of_other_pipelines(summary)
+    if not of_other_pipelines and in_night.run != summary.run:
+        of_other_pipelines = results.summaries_of_other_pipelines(in_night)
+
     extract = choose_judge(summary, camera).extract or extract_features
     features = extract(
         summary,
@@ -162,7 +166,7 @@ def measure_features(
         requirements,
         auxiliary={
             name: value
-            for other in results.summaries_of_other_pipelines(summary) or results.summaries_of_other_pipelines(in_night)
+            for other in of_other_pipelines
             for name, value in other.metrics.items()
             if name.startswith(AUXILIARY_PREFIXES)
         },
