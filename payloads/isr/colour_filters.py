@@ -55,7 +55,8 @@ def shows_colour_filters(counts: NDArray[Any]) -> bool:
     step = 2 * max(1, math.isqrt(height * width // (4 * N_SAMPLED_BLOCKS)))
     samples = [counts[row:height:step, column:width:step].ravel() for row in (0, 1) for column in (0, 1)]
     blocks = np.array(samples, dtype=np.float32)
-    blocks = blocks[:, np.isfinite(blocks).all(axis=0)]
+    # Indexing with a mask would give the result the order of Fortran, in which the sums below take ten times as long.
+    blocks = blocks.compress(np.isfinite(blocks).all(axis=0), axis=1)
 
     # Stars and gradients cancel in the differences within a block.
     levels, scatters = [], []
