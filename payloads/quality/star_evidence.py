@@ -9,7 +9,7 @@ import math
 from collections.abc import Iterator
 from dataclasses import dataclass, field
 from functools import cached_property
-from itertools import compress
+from itertools import compress, islice
 from typing import NamedTuple
 
 import cv2
@@ -62,6 +62,15 @@ MAX_SHAPE_DISTANCE = 0.25
 """Maximum distance between the footprints of two stars in the space of ln(size), e1 and e2."""
 MAX_WIDE_HIT_PX, MAX_WIDE_HIT_RATIO = 1.6, 0.4
 """Maximum standard deviation of a hit in a thick CCD along its shorter axis, and relative to that of the stars."""
+
+
+class _Stamp(NamedTuple):
+    """The pixels around a source without the sky, the source's position among them, and its width."""
+
+    pixels: NDArray[np.float32]
+    x: float
+    y: float
+    sigma_px: float
 
 
 class _Light(NamedTuple):
@@ -229,40 +238,44 @@ class StarEvidence:
         # A drift elongates all stars in one way, whereas a track is the longer the more charge it has.
         axis_ratios = _measure_axis_ratio(sources)
         is_round = axis_ratios[:n_bright] <= MAX_ROUND_AXIS_RATIO * median(axis_ratios)
-        lights = list(self._examine_detections(n_bright))
-        has_skirt = np.array([light.skirt >= MIN_SKIRT for light in lights])
-        is_star = is_round & has_skirt & (sources.flux[:n_bright] > min_flux)
-
-        if n_bright == 1:  # Any one hit can be round.
-            return bool(is_star[0]) and lights[0].charge_e > MAX_SINGLE_HIT_CHARGE_E
-        return bool(is_star.mean() > 0.5)
+        candidates = sources.select(np.flatnonzero(is_round & (sources.flux[:n_bright] > min_flux)))
+        n_needed = n_bright // 2 + 1
+        with_skirt = (stamp for stamp in self._cut_stamps(candidates) if _measure_skirt(stamp.pixels) >= MIN_SKIRT)
+        stars = list(islice(with_skirt, n_needed))
+        if len(stars) < n_needed:
+            return False
+        return n_bright > 1 or self._examine(stars[0]).charge_e > MAX_SINGLE_HIT_CHARGE_E  # Any one hit can be round.
 
     def _examine_detections(self, n_brightest: int) -> Iterator[_Light]:
         sources = self.sources.select(np.arange(len(self.sources)) < n_brightest)
-        levels = sky_level_at(self.sky, sources.x, sources.y)
-        return map(self._examine, sources.x, sources.y, sources.sigma_px, levels)
+        return map(self._examine, self._cut_stamps(sources))
 
     def _examine_typical(self, group: Stars) -> _Light:
         """Return the medians for the first few of some sources."""
         first = np.column_stack((group.x, group.y, group.sigma_px, group.background))[:N_EXAMINED]
         if (key := tuple(first.flat)) not in self._examined:  # Several tests ask about the same stars.
-            examined = np.array([self._examine(*source) for source in first.tolist()])
+            examined = np.array([self._examine(self._cut_stamp(*source)) for source in first.tolist()])
             self._examined[key] = _Light(*medians(examined.T).tolist())
         return self._examined[key]
 
-    def _examine(self, x: float, y: float, sigma_px: float, level: float) -> _Light:
+    def _cut_stamps(self, sources: Sources) -> Iterator[_Stamp]:
+        levels = sky_level_at(self.sky, sources.x, sources.y)
+        return map(self._cut_stamp, sources.x, sources.y, sources.sigma_px, levels)
+
+    def _cut_stamp(self, x: float, y: float, sigma_px: float, level: float) -> _Stamp:
         radius = math.ceil(2.0 * sigma_px) + 1
         column = max(round(x) - radius, 0)
         row = max(round(y) - radius, 0)
-        stamp = self.image[row : row + 2 * radius + 1, column : column + 2 * radius + 1]
-        stamp = replace_non_finite(stamp - np.float32(level))
+        pixels = self.image[row : row + 2 * radius + 1, column : column + 2 * radius + 1]
+        return _Stamp(replace_non_finite(pixels - np.float32(level)), x - column, y - row, sigma_px)
 
-        dx = np.arange(stamp.shape[1]) + (column - x)
-        dy = np.arange(stamp.shape[0]) + (row - y)
-        row_weights = np.exp(-0.5 * (dy / sigma_px) ** 2)
-        column_weights = np.exp(-0.5 * (dx / sigma_px) ** 2)
-        flux = float(row_weights @ stamp @ column_weights)
-        smooth = np.asarray(cv2.medianBlur(stamp, 3), dtype=np.float32)
+    def _examine(self, stamp: _Stamp) -> _Light:
+        dx = np.arange(stamp.pixels.shape[1]) - stamp.x
+        dy = np.arange(stamp.pixels.shape[0]) - stamp.y
+        row_weights = np.exp(-0.5 * (dy / stamp.sigma_px) ** 2)
+        column_weights = np.exp(-0.5 * (dx / stamp.sigma_px) ** 2)
+        flux = float(row_weights @ stamp.pixels @ column_weights)
+        smooth = np.asarray(cv2.medianBlur(stamp.pixels, 3), dtype=np.float32)
 
         charge_e = 2.0 * flux * self.gain  # A Gaussian weight of the source's own size takes half of its flux.
         if (self.sky.noise or 0.0) * self.gain < 1.0:
@@ -270,7 +283,7 @@ class StarEvidence:
         return _Light(
             charge_e=charge_e,
             smooth_fraction=float(row_weights @ smooth @ column_weights) / max(flux, 1e-30),
-            skirt=_measure_skirt(stamp),
+            skirt=_measure_skirt(stamp.pixels),
             smooth_skirt=_measure_skirt(smooth),
         )
 
