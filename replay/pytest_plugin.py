@@ -220,7 +220,8 @@ def rapid_night(request: pytest.FixtureRequest, tmp_path: Path, monkeypatch: pyt
 def play_night(folder: Path, monkeypatch: pytest.MonkeyPatch, **options: Any) -> PlayedNight:
     """Play a night in a new folder. The options and their defaults are those of the marker."""
     from rapid.errors import RapidError
-    from replay.playing.system import SystemOptions, replay_night
+    from replay.playing.night import replay_night
+    from replay.playing.system import SystemOptions
 
     if unknown := sorted(options.keys() - MARKER_DEFAULTS.keys()):
         raise TypeError(f"play_night has no option {', '.join(unknown)}")

@@ -13,7 +13,8 @@ from rapid.base.text.plurals import pluralize
 from rapid.errors import ConfigurationError
 from rapid.stores.results.night import iter_summaries
 from rapid.stores.results.store import ResultsStore
-from replay.checking.compare import CheckReport, compare_recordings
+from replay.checking.check_report import CheckReport
+from replay.checking.compare import compare_recordings
 from replay.checking.tolerances import Tolerances
 from replay.recording.models import Manifest, RecordedSummary, Recording, ResultTable
 from replay.recording.outcome import read_outcome

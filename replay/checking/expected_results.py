@@ -4,7 +4,8 @@ from dataclasses import replace
 from pathlib import Path
 
 from rapid.errors import ConfigurationError
-from replay.checking.compare import CheckReport, compare_recordings
+from replay.checking.check_report import CheckReport
+from replay.checking.compare import compare_recordings
 from replay.checking.tolerances import load_tolerances
 from replay.recording.files import MANIFEST_FILE, read_recording, replace_results, resolve_packaged, write_recording
 from replay.recording.models import PixelKind, Recording

@@ -24,7 +24,7 @@ from rapid.errors import RapidError
 from rapid.system.camera import load_and_register_camera
 from replay.checking.expected_results import accept_replay
 from replay.playing.faults import AWAIT_KIND, Await, fault_event, parse_fault
-from replay.playing.system import replay_night
+from replay.playing.night import replay_night
 from replay.recording.events import EVENT, NightEvent
 from replay.recording.files import NIGHTS
 from replay.recording.models import NightSystem, Recording

@@ -11,7 +11,7 @@ from typing import Any, TypeVar
 from payloads.measured import as_finite_float
 from rapid.base.text.plurals import pluralize
 from replay.checking.causes import Difference, trace_differences
-from replay.checking.compare import CheckReport, MetricDifferences
+from replay.checking.check_report import CheckReport, MetricDifferences
 from replay.checking.findings import VERDICT_KINDS, CheckFinding, CheckFindingKind, CheckStage
 from replay.recording.models import PLAYED, PixelKind, RecordedSummary
 

@@ -11,7 +11,7 @@ from payloads.measured import as_finite_float
 from rapid.errors import RapidError
 
 if TYPE_CHECKING:
-    from replay.checking.compare import CheckReport
+    from replay.checking.check_report import CheckReport
 
 EXIT_DIFFERENT = 1
 EXIT_UNUSABLE = 2

@@ -319,7 +319,7 @@ def _play_in_system(
 
     from replay.playing.clock import ClockState
     from replay.playing.control import ControlSocket, read_terminal_keys
-    from replay.playing.system import replay_night
+    from replay.playing.night import replay_night
     from replay.recording.files import write_replay
 
     structlog.configure(wrapper_class=structlog.make_filtering_bound_logger(logging.WARNING))  # for the builds

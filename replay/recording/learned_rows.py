@@ -7,7 +7,8 @@ from typing import Any
 import sqlalchemy as sa
 
 from payloads.verdict.features.depth import measure_depth_mmag
-from payloads.verdict.features.models import CATALOGUE_SYSTEM, Features
+from payloads.verdict.features.groups.photometry import CATALOGUE_SYSTEM
+from payloads.verdict.features.models import Features
 from rapid.definitions.exposure.times import as_utc
 from rapid.errors import ConfigurationError
 from rapid.gather.plot_messages import PLOTS_DURATION_KEY

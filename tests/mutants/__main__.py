@@ -33,7 +33,7 @@ from replay.checking.expected_results import accept_replay, check_replay
 from replay.checking.golden_nights import read_story, record_story
 from replay.checking.report import render_text
 from replay.recording.files import NIGHTS, read_recording
-from replay.playing.system import replay_night
+from replay.playing.night import replay_night
 name, folder, stall_s = sys.argv[1], Path(sys.argv[2]), float(sys.argv[3])
 story, expected = Path(sys.argv[4]), NIGHTS / name
 night = record_story(read_story(story), folder.parent) if story.exists() else read_recording(expected)

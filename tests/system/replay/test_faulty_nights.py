@@ -9,7 +9,8 @@ import pytest
 from rapid.stores.results.models import GatherReason
 from rapid.stores.results.store import open_results
 from replay.playing.faults import Await, ClockSkew, FullDisk, PayloadFault, S3Outage, Slow, fault_event
-from replay.playing.system import SystemOptions, replay_night
+from replay.playing.night import replay_night
+from replay.playing.system import SystemOptions
 from replay.recording.events import ControlEvent, FaultEvent
 from tests.support.replays.nights import make_night
 from tests.support.s3 import serve_s3

@@ -8,7 +8,8 @@ import pytest
 
 from payloads.plugin import PayloadConfig
 from rapid.base.runtime.threads import start_in_thread
-from replay.playing.system import SystemOptions, replay_night
+from replay.playing.night import replay_night
+from replay.playing.system import SystemOptions
 from replay.pytest_plugin import play_night
 from replay.stalls import StalledError
 from tests.support.replays.nights import make_night

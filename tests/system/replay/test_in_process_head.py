@@ -4,7 +4,8 @@ import pytest
 
 from rapid.errors import StoreError
 from rapid.job_queue.valkey import free_port
-from replay.playing.system import SystemOptions, replay_night
+from replay.playing.night import replay_night
+from replay.playing.system import SystemOptions
 from tests.support.replays.nights import make_night
 
 BIAS = [{"kind": "bias", "n": 1}]

@@ -20,7 +20,8 @@ from rapid.worker.run import PipelineRunner, RawInput
 from replay.checking.compare import compare_recordings
 from replay.checking.findings import CheckFindingKind
 from replay.cli import replay_app
-from replay.playing.system import SystemOptions, replay_night
+from replay.playing.night import replay_night
+from replay.playing.system import SystemOptions
 from replay.pytest_plugin import CAMERA_YAML, play_night
 from replay.recording.events import RawsEvent, RequestEvent, SidecarEvent
 from replay.recording.files import read_recording

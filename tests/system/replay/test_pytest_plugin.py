@@ -57,7 +57,7 @@ def _imported() -> None:
 
     Runs that play a night get a process of their own, because numba imports more modules when a kernel first runs.
     """
-    for name in ("replay.playing.system", "replay.simulated.recording_of_plan"):
+    for name in ("replay.playing.night", "replay.simulated.recording_of_plan"):
         importlib.import_module(name)
 
 

@@ -11,8 +11,8 @@ from astropy.io import fits
 from rapid.client import RapidClient
 from rapid.errors import ConfigurationError
 from rapid.stores.results.store import open_results
+from replay.playing.night import replay_night
 from replay.playing.recorded_site import describe_unused_requirements
-from replay.playing.system import replay_night
 from replay.pytest_plugin import play_night
 from replay.recording.file_finder import FileFinder
 from replay.recording.files import read_recording

@@ -12,7 +12,8 @@ from rapid.stores.results.control_log import ControlLog
 from rapid.stores.results.store import open_results
 from replay.checking.compare import compare_recordings
 from replay.checking.tolerances import Tolerances
-from replay.playing.system import SystemOptions, replay_night
+from replay.playing.night import replay_night
+from replay.playing.system import SystemOptions
 from replay.recording.events import ControlEvent, RawsEvent, RecordedExclusion, RequestEvent, SidecarEvent
 from replay.recording.files import read_recording
 from replay.recording.models import PixelKind
