@@ -12,7 +12,7 @@ from payloads.night.models import ReportModel
 from payloads.night.targets import CountedExposure, TargetTime, add_up_targets, is_of_target, is_survey
 from payloads.night.totals import NightOfExposures, get_computed_grade
 from payloads.verdict.causes import CauseKind
-from payloads.verdict.features.models import SAME_FIELD_FRACTION
+from payloads.verdict.features.groups.setup import SAME_FIELD_FRACTION
 from payloads.verdict.verdict import Judgement, LimitedQuantity
 from rapid.base.runtime.memo import Memo
 from rapid.definitions.camera.geometry import extent_mm

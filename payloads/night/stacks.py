@@ -17,7 +17,7 @@ import numpy as np
 
 from payloads.night.season import GradedExposure
 from payloads.verdict.causes import CauseKind
-from payloads.verdict.features.models import MIN_OTHER_FILTER_MAG
+from payloads.verdict.features.groups.photometry import MIN_OTHER_FILTER_MAG
 from payloads.verdict.grades import KEPT_GRADES, Judgement
 from rapid.base.runtime.iterables import group_by
 from rapid.definitions.camera.readout import Optics, Readout

@@ -29,7 +29,10 @@ from payloads.verdict.estimators import (
     measure_scatter,
     select_measured,
 )
-from payloads.verdict.features.models import CATALOGUE_SYSTEM, Features, StoredRecord, Units
+from payloads.verdict.features.groups.photometry import CATALOGUE_SYSTEM
+from payloads.verdict.features.groups.record import StoredRecord
+from payloads.verdict.features.groups.setup import Units
+from payloads.verdict.features.models import Features
 from payloads.verdict.features.units import find_factors
 from payloads.verdict.table import ExposureTable, Mask
 

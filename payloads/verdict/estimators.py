@@ -10,7 +10,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from payloads import quantiles
-from payloads.verdict.features.models import StoredRecord
+from payloads.verdict.features.groups.record import StoredRecord
 
 Array = NDArray[np.float64]
 

@@ -7,7 +7,8 @@ from typing import cast
 
 from payloads.focus.points import FocuserUnit, FocusPoint
 from payloads.focus.recognition import MAX_EXPOSURES_PER_POSITION
-from payloads.verdict.features.models import ExposureSetup, Features
+from payloads.verdict.features.groups.setup import ExposureSetup
+from payloads.verdict.features.models import Features
 from payloads.verdict.star_shapes import has_doubles, has_flat_tops, has_rings, has_trails
 from rapid.definitions.camera.purposes import Purpose
 from rapid.definitions.camera.readout import Optics

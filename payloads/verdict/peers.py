@@ -8,7 +8,8 @@ import numpy as np
 
 from payloads.verdict.baselines import ExposureHistory, NightBaselines
 from payloads.verdict.estimators import Array
-from payloads.verdict.features.models import SIMILAR_TIME_RATIO, Features, Units
+from payloads.verdict.features.groups.setup import SIMILAR_TIME_RATIO, Units
+from payloads.verdict.features.models import Features
 from payloads.verdict.identity_cache import cache_by_identity
 from payloads.verdict.table import ExposureTable, Mask
 

@@ -4,7 +4,8 @@ from collections.abc import Callable
 from string import Formatter
 from typing import Any
 
-from payloads.verdict.features.models import ExposureSetup, Features
+from payloads.verdict.features.groups.setup import ExposureSetup
+from payloads.verdict.features.models import Features
 from payloads.verdict.formatting import format_mag, format_names, format_percent, format_ratio, format_size
 from payloads.verdict.grades import LimitedQuantity
 from payloads.verdict.models import Cause, CauseKind, Evidence

@@ -1,6 +1,8 @@
 """Classify the stars of one exposure from its features alone: rings, flat tops, trails, doubles and tails."""
 
-from payloads.verdict.features.models import Estimate, Features, Psf
+from payloads.verdict.features.groups.record import Estimate
+from payloads.verdict.features.groups.stars import Psf
+from payloads.verdict.features.models import Features
 
 MIN_RING_OR_TRAIL_FRACTION = 0.5
 """Fraction of the bright sources that must be rings or trails for the whole exposure to count as such."""

@@ -24,14 +24,11 @@ from payloads.verdict.estimators import (
     find_median,
     find_quantile,
 )
-from payloads.verdict.features.models import (
-    CATALOGUE_SYSTEM,
-    MIN_OTHER_FILTER_MAG,
-    Estimate,
-    Features,
-    RegionKind,
-    Units,
-)
+from payloads.verdict.features.groups.photometry import CATALOGUE_SYSTEM, MIN_OTHER_FILTER_MAG
+from payloads.verdict.features.groups.record import Estimate
+from payloads.verdict.features.groups.regions import RegionKind
+from payloads.verdict.features.groups.setup import Units
+from payloads.verdict.features.models import Features
 from payloads.verdict.features.units import convert_features
 from payloads.verdict.features.wrong_clock import distrust_wrong_clocks
 from payloads.verdict.identity_cache import cache_by_identity
@@ -147,7 +144,7 @@ def _leave_out_stars(record: Features) -> Features:
 class ExposureTable:
     """Exposures of one camera in the order of their arrival, as they would have been measured in any given ``units``.
 
-    `payloads.verdict.features.models` describes the quantities. A condition is 1 where it holds.
+    The modules of `payloads.verdict.features.groups` describe the quantities. A condition is 1 where it holds.
 
     Attributes
     ----------

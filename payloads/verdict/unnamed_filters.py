@@ -15,7 +15,7 @@ from payloads.verdict.estimators import (
     find_clear_level,
     find_median,
 )
-from payloads.verdict.features.models import MIN_OTHER_FILTER_MAG
+from payloads.verdict.features.groups.photometry import MIN_OTHER_FILTER_MAG
 
 MIN_STEADY_S = 600.0
 """Time for which cloud does not keep its extinction."""

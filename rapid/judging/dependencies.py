@@ -5,7 +5,8 @@ import json
 from collections.abc import Collection, Iterable
 from pathlib import Path
 
-from payloads.verdict.features.models import CATALOGUE_SYSTEM, Features
+from payloads.verdict.features.groups.photometry import CATALOGUE_SYSTEM
+from payloads.verdict.features.models import Features
 from payloads.verdict.identity_cache import cache_by_identity
 from payloads.verdict.requirements import Requirements, load_requirements
 from payloads.verdict.signals.earlier_nights import list_later_values, list_used_values

@@ -17,8 +17,10 @@ from payloads.verdict.causes import SHAPE_GROUPS
 from payloads.verdict.dark_sky import with_dark_sky
 from payloads.verdict.features.depth import rate_reference
 from payloads.verdict.features.extract import extract_features
+from payloads.verdict.features.groups.photometry import CATALOGUE_SYSTEM
+from payloads.verdict.features.groups.setup import ExposureSetup
 from payloads.verdict.features.inputs import ReferenceExposure
-from payloads.verdict.features.models import CATALOGUE_SYSTEM, ExposureSetup, Features
+from payloads.verdict.features.models import Features
 from payloads.verdict.features.setup import read_setup
 from payloads.verdict.features.units import convert_to_camera, with_gain_of_camera
 from payloads.verdict.grades import SEVERITY, LimitedQuantity

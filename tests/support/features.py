@@ -5,7 +5,8 @@ from datetime import UTC, datetime, timedelta
 
 from payloads.verdict.contributions import AuxiliaryMeasurements
 from payloads.verdict.features.blur_budget import split_elongation
-from payloads.verdict.features.models import Estimate, Features
+from payloads.verdict.features.groups.record import Estimate
+from payloads.verdict.features.models import Features
 from tests.support.judged_series import StoredSeries
 
 DUSK = datetime(2026, 11, 21, 1, 0, tzinfo=UTC)

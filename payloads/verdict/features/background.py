@@ -9,8 +9,10 @@ import numpy as np
 from payloads import quantiles
 from payloads.measured import get_number
 from payloads.verdict.features.areas import MIN_USABLE_DEPTH
+from payloads.verdict.features.groups.background import Background, BackgroundStructure
+from payloads.verdict.features.groups.record import Estimate, round_estimate
+from payloads.verdict.features.groups.setup import ExposureSetup
 from payloads.verdict.features.inputs import DetectorLike, finite_median, is_sky_level_known, read_column
-from payloads.verdict.features.models import Background, BackgroundStructure, Estimate, ExposureSetup, round_estimate
 from payloads.verdict.sky_model import predict_moon_ratio
 from rapid.definitions.camera.models import Camera
 

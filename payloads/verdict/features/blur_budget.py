@@ -9,7 +9,8 @@ from dataclasses import replace
 
 from payloads.quality.psf_regions import ShapePattern
 from payloads.verdict.contributions import AuxiliaryMeasurements, FwhmContribution, FwhmContributions
-from payloads.verdict.features.models import BlurBudget, Estimate, FocusOffset, MotionSource, round_estimate
+from payloads.verdict.features.groups.record import Estimate, round_estimate
+from payloads.verdict.features.groups.stars import BlurBudget, FocusOffset, MotionSource
 from payloads.verdict.formatting import axis_ratio
 
 MIN_AREA_FRACTION = 0.06

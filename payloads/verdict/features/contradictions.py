@@ -3,8 +3,9 @@
 from collections.abc import Sequence
 from typing import Any
 
+from payloads.verdict.features.groups.setup import ExposureSetup
+from payloads.verdict.features.groups.stars import Psf
 from payloads.verdict.features.inputs import DetectorLike
-from payloads.verdict.features.models import ExposureSetup, Psf
 from rapid.definitions.camera.purposes import Purpose
 from rapid.definitions.exposure.models import ImageType
 

@@ -9,8 +9,8 @@ import numpy as np
 from payloads.isr.dead_amps import DEAD_NOISE_FRACTION
 from payloads.quality.area_grid import Array
 from payloads.verdict.features.amplifiers import find_amp_faults
+from payloads.verdict.features.groups.electronics import ElectronicsFeatures
 from payloads.verdict.features.inputs import DetectorLike, SummaryLike, finite_median, is_sky_level_known, read_column
-from payloads.verdict.features.models import ElectronicsFeatures
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.expected_detectors import read_expected_detectors
 

@@ -19,6 +19,11 @@ from payloads.verdict.features.detectors import (
     measure_saturation,
 )
 from payloads.verdict.features.exchanged_parts import has_exchanged_parts
+from payloads.verdict.features.groups.photometry import CATALOGUE_SYSTEM, Photometry
+from payloads.verdict.features.groups.record import Estimate
+from payloads.verdict.features.groups.regions import Region, RegionKind
+from payloads.verdict.features.groups.setup import ExposureSetup
+from payloads.verdict.features.groups.stars import Psf, SourceFeatures
 from payloads.verdict.features.inputs import (
     DetectorLike,
     ReferenceExposure,
@@ -26,17 +31,7 @@ from payloads.verdict.features.inputs import (
     finite_median,
     read_column,
 )
-from payloads.verdict.features.models import (
-    CATALOGUE_SYSTEM,
-    Estimate,
-    ExposureSetup,
-    Features,
-    Photometry,
-    Psf,
-    Region,
-    RegionKind,
-    SourceFeatures,
-)
+from payloads.verdict.features.models import Features
 from payloads.verdict.features.photometry import (
     FluxMeasurement,
     has_same_fluxes,

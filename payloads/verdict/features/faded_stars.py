@@ -10,7 +10,8 @@ import numpy as np
 
 from payloads.quality.area_grid import Array
 from payloads.quantiles import median, percentiles
-from payloads.verdict.features.models import FadedStars, round_estimate
+from payloads.verdict.features.groups.photometry import FadedStars
+from payloads.verdict.features.groups.record import round_estimate
 
 MIN_STARS = 4
 MIN_FADING_MAG, MIN_FADING_SIGMA = 0.1, 2.5

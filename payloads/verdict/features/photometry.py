@@ -15,16 +15,11 @@ from payloads.quantiles import median
 from payloads.verdict.estimators import MAX_GOOD_FWHM_RATIO
 from payloads.verdict.features.areas import MIN_VIGNETTED_FLUX
 from payloads.verdict.features.faded_stars import find_faded_stars
+from payloads.verdict.features.groups.photometry import CATALOGUE_SYSTEM, MIN_OTHER_FILTER_MAG, Photometry
+from payloads.verdict.features.groups.record import Estimate, round_estimate
+from payloads.verdict.features.groups.setup import ExposureSetup
+from payloads.verdict.features.groups.stars import Psf
 from payloads.verdict.features.inputs import DetectorLike, ReferenceExposure, finite_median, read_column
-from payloads.verdict.features.models import (
-    CATALOGUE_SYSTEM,
-    MIN_OTHER_FILTER_MAG,
-    Estimate,
-    ExposureSetup,
-    Photometry,
-    Psf,
-    round_estimate,
-)
 from payloads.verdict.features.reference import StarComparison
 from payloads.verdict.features.star_matching import MIN_STARS_TO_RECOGNISE
 from payloads.verdict.features.units import convert_features
@@ -67,7 +62,7 @@ class FluxMeasurement:
     reason
         Why the transparency cannot be determined. It is shown only if no extinction results from the photometry.
     n_known, is_recognised
-        As in `payloads.verdict.features.models.SourceFeatures`.
+        As in `payloads.verdict.features.groups.stars.SourceFeatures`.
     """
 
     rows: Sequence[DetectorLike]

@@ -11,8 +11,10 @@ from payloads.measured import get_number
 from payloads.quality.psf_regions import find_shape_pattern, read_samples
 from payloads.verdict.contributions import AuxiliaryMeasurements, FieldShapes, GuideStarBlur
 from payloads.verdict.features.blur_budget import TRAIL_ELLIPTICITY, interpret_fit, split_elongation
+from payloads.verdict.features.groups.record import Estimate, round_estimate
+from payloads.verdict.features.groups.setup import ExposureSetup
+from payloads.verdict.features.groups.stars import BlurBudget, Psf, SourceFeatures
 from payloads.verdict.features.inputs import DetectorLike, finite_median, read_column
-from payloads.verdict.features.models import BlurBudget, Estimate, ExposureSetup, Psf, SourceFeatures, round_estimate
 from payloads.verdict.features.photometry import FluxMeasurement
 from payloads.verdict.features.quorum import Consensus, is_notable_part
 from payloads.verdict.features.rotation import measure_arcs

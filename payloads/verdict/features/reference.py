@@ -18,8 +18,8 @@ from payloads.gaussian import MAD_TO_SIGMA
 from payloads.quality import area_grid
 from payloads.quality.area_grid import EDGE_MARGIN_PX, MIN_STARS_PER_AREA, N_AREAS, Array
 from payloads.quantiles import median, median_by_group
+from payloads.verdict.features.groups.record import Estimate
 from payloads.verdict.features.inputs import DetectorLike, PlainDetector, ReferenceExposure
-from payloads.verdict.features.models import Estimate
 from payloads.verdict.features.quorum import MAX_OUTLIERS
 from payloads.verdict.features.star_list import predict_errors, read_or_zero
 from payloads.verdict.features.star_matching import MIN_STARS_TO_RECOGNISE, StarMatcher

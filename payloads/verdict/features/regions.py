@@ -7,7 +7,8 @@ import numpy as np
 
 from payloads.quality.area_grid import ARE_AREAS_ADJACENT, Array
 from payloads.verdict.features.areas import AreaFactors, AreaMeasurements, Mask
-from payloads.verdict.features.models import Region, RegionKind, round_estimate
+from payloads.verdict.features.groups.record import round_estimate
+from payloads.verdict.features.groups.regions import Region, RegionKind
 from rapid.definitions.camera.models import Camera
 
 MIN_LOSS = 0.005

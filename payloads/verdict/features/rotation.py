@@ -7,8 +7,8 @@ import numpy as np
 
 from payloads.gaussian import SIGMA_TO_FWHM
 from payloads.quantiles import median
+from payloads.verdict.features.groups.stars import Arcs
 from payloads.verdict.features.inputs import DetectorLike, read_column
-from payloads.verdict.features.models import Arcs
 from rapid.definitions.camera.models import Camera
 
 MIN_DETECTORS = 6

@@ -4,8 +4,8 @@ from collections.abc import Sequence
 
 from payloads.measured import get_number
 from payloads.quality.bands import find_band, find_wavelength_nm, standardise_fwhm
+from payloads.verdict.features.groups.setup import ExposureSetup
 from payloads.verdict.features.inputs import DetectorLike, SummaryLike, read_gain
-from payloads.verdict.features.models import ExposureSetup
 from payloads.verdict.grades import LimitedQuantity
 from payloads.verdict.identity_cache import cache_by_identity
 from rapid.definitions.camera.geometry import extent_mm

@@ -15,8 +15,9 @@ from payloads import quantiles
 from payloads.quality.area_grid import AREAS_PER_SIDE, N_AREAS, Array
 from payloads.verdict.features.areas import MIN_NORMAL_FLUX, MIN_SKY_E, Mask
 from payloads.verdict.features.detectors import list_known_faulty_amps
+from payloads.verdict.features.groups.electronics import ElectronicsFeatures
 from payloads.verdict.features.inputs import DetectorLike, PlainDetector, is_sky_level_known, read_column
-from payloads.verdict.features.models import ElectronicsFeatures, Features
+from payloads.verdict.features.models import Features
 from payloads.verdict.features.reference import MAX_FOREIGN_MATCHES, MIN_OWN_MATCHES
 from payloads.verdict.features.star_matching import MIN_STARS_TO_RECOGNISE
 from rapid.definitions.camera.models import Camera, Detector

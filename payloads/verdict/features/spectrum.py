@@ -7,16 +7,13 @@ from typing import Any
 from payloads.astrometry.catalogue import separation_deg
 from payloads.measured import as_finite_float, get_number
 from payloads.verdict.features.extract import extract_features
+from payloads.verdict.features.groups.photometry import Photometry
+from payloads.verdict.features.groups.record import Estimate
+from payloads.verdict.features.groups.setup import ExposureSetup
+from payloads.verdict.features.groups.spectrum import SpectrumFeatures
+from payloads.verdict.features.groups.stars import Psf, SourceFeatures
 from payloads.verdict.features.inputs import DetectorLike, ReferenceExposure, SummaryLike
-from payloads.verdict.features.models import (
-    Estimate,
-    ExposureSetup,
-    Features,
-    Photometry,
-    Psf,
-    SourceFeatures,
-    SpectrumFeatures,
-)
+from payloads.verdict.features.models import Features
 from payloads.verdict.features.photometry import tie_to_reference
 from payloads.verdict.features.psf import MIN_KURTOSIS_PX, STAR_SCATTER, find_smeared_detectors, measure_budget
 from payloads.verdict.features.units import find_factors

@@ -4,7 +4,7 @@ from collections.abc import Mapping
 from typing import Any
 
 from payloads.measured import get_number
-from payloads.verdict.features.models import ActiveOptics, TelescopeState, Vignetting
+from payloads.verdict.features.groups.telescope import ActiveOptics, TelescopeState, Vignetting
 
 VIGNETTING_BY_HEADER_VALUE = {"PARTIALLY": Vignetting.PARTIAL, "FULLY": Vignetting.FULL}
 

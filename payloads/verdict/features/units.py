@@ -5,7 +5,10 @@ import statistics
 from collections.abc import Container, Iterable
 from typing import TypeVar
 
-from payloads.verdict.features.models import CATALOGUE_SYSTEM, Estimate, ExposureSetup, Features, StoredRecord, Units
+from payloads.verdict.features.groups.photometry import CATALOGUE_SYSTEM
+from payloads.verdict.features.groups.record import Estimate, StoredRecord
+from payloads.verdict.features.groups.setup import ExposureSetup, Units
+from payloads.verdict.features.models import Features
 from payloads.verdict.identity_cache import cache_by_identity
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.camera.readout import GAIN_TOLERANCE, Optics, remove_optics

@@ -4,7 +4,8 @@ A clock in local time puts the target below the horizon only for a part of the n
 plausible but is as wrong, and its correction would hide cloud.
 """
 
-from payloads.verdict.features.models import Estimate, Features
+from payloads.verdict.features.groups.record import Estimate
+from payloads.verdict.features.models import Features
 from payloads.verdict.identity_cache import cache_by_identity
 
 WRONG_CLOCK_CODE = "time_or_site"

@@ -4,7 +4,8 @@ import math
 from dataclasses import replace
 
 from payloads.verdict.causes import CauseKind
-from payloads.verdict.features.models import Estimate, RegionKind
+from payloads.verdict.features.groups.record import Estimate
+from payloads.verdict.features.groups.regions import RegionKind
 from payloads.verdict.grades import Factor
 from payloads.verdict.models import Evidence
 from payloads.verdict.rules.finding import Finding, find_region, make_evidence, rule

@@ -3,7 +3,8 @@
 import math
 from dataclasses import replace
 
-from payloads.verdict.features.models import BlurBudget, Estimate
+from payloads.verdict.features.groups.record import Estimate
+from payloads.verdict.features.groups.stars import BlurBudget
 from payloads.verdict.grades import Factor
 from payloads.verdict.models import Evidence
 from payloads.verdict.rules.finding import Finding, make_evidence

@@ -4,7 +4,8 @@ from dataclasses import replace
 from statistics import mode
 
 from payloads.verdict.causes import CauseKind
-from payloads.verdict.features.models import Estimate, RegionKind
+from payloads.verdict.features.groups.record import Estimate
+from payloads.verdict.features.groups.regions import RegionKind
 from payloads.verdict.formatting import format_names
 from payloads.verdict.grades import Factor
 from payloads.verdict.models import Evidence

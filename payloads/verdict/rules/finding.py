@@ -5,7 +5,8 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import KW_ONLY, dataclass, field, replace
 
 from payloads.verdict.causes import CauseKind
-from payloads.verdict.features.models import Estimate, RegionKind
+from payloads.verdict.features.groups.record import Estimate
+from payloads.verdict.features.groups.regions import RegionKind
 from payloads.verdict.formatting import format_names
 from payloads.verdict.grades import Factor
 from payloads.verdict.models import Evidence

@@ -8,7 +8,7 @@ from payloads.focus.points import FocuserUnit
 from payloads.focus.sweep import MIN_SWEEP_POINTS
 from payloads.verdict.causes import CauseKind
 from payloads.verdict.features.blur_budget import GAUSSIAN_KURTOSIS
-from payloads.verdict.features.models import RegionKind
+from payloads.verdict.features.groups.regions import RegionKind
 from payloads.verdict.grades import Factor
 from payloads.verdict.models import OPEN_SIDE_LABEL, Evidence
 from payloads.verdict.rules.blurs import describe_blur, describe_contribution, describe_widening

@@ -4,7 +4,7 @@ import math
 
 from payloads.gaussian import SIGMA_TO_FWHM
 from payloads.verdict.causes import CauseKind
-from payloads.verdict.features.models import MotionSource
+from payloads.verdict.features.groups.stars import MotionSource
 from payloads.verdict.formatting import axis_ratio
 from payloads.verdict.grades import Factor
 from payloads.verdict.rules.blurs import find_excess_blur

@@ -4,7 +4,8 @@ from dataclasses import replace
 
 from payloads.verdict.causes import CauseKind
 from payloads.verdict.estimators import MAX_GOOD_FWHM_RATIO
-from payloads.verdict.features.models import BlurBudget, RegionKind
+from payloads.verdict.features.groups.regions import RegionKind
+from payloads.verdict.features.groups.stars import BlurBudget
 from payloads.verdict.formatting import axis_ratio
 from payloads.verdict.rules.blurs import describe_blur, describe_contribution, describe_widening, find_excess_blur
 from payloads.verdict.rules.finding import Finding, find_region, make_evidence, rule

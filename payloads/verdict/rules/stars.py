@@ -3,7 +3,7 @@
 from payloads.quality.area_grid import MIN_STARS_PER_AREA
 from payloads.verdict.causes import CauseKind
 from payloads.verdict.estimators import MAX_GOOD_FWHM_RATIO
-from payloads.verdict.features.models import RegionKind
+from payloads.verdict.features.groups.regions import RegionKind
 from payloads.verdict.models import Evidence
 from payloads.verdict.rules.finding import Finding, find_region, make_evidence, rule
 from payloads.verdict.signals import BaselineQuantity, Signals

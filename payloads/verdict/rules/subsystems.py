@@ -5,7 +5,8 @@ from dataclasses import replace
 
 from payloads.gaussian import SIGMA_TO_FWHM
 from payloads.verdict.causes import CauseKind
-from payloads.verdict.features.models import ActiveOptics, Estimate
+from payloads.verdict.features.groups.record import Estimate
+from payloads.verdict.features.groups.telescope import ActiveOptics
 from payloads.verdict.grades import Factor
 from payloads.verdict.models import Evidence
 from payloads.verdict.rules.blurs import describe_blur

@@ -22,7 +22,9 @@ from payloads.verdict.estimators import (
     list_measured,
 )
 from payloads.verdict.features.blur_budget import GAUSSIAN_KURTOSIS
-from payloads.verdict.features.models import BlurBudget, Estimate, RegionKind
+from payloads.verdict.features.groups.record import Estimate
+from payloads.verdict.features.groups.regions import RegionKind
+from payloads.verdict.features.groups.stars import BlurBudget
 from payloads.verdict.formatting import axis_ratio
 from payloads.verdict.peers import NightTable
 from payloads.verdict.requirements import Requirement

@@ -14,7 +14,8 @@ from payloads.verdict.estimators import (
     find_quantile,
     list_measured,
 )
-from payloads.verdict.features.models import CATALOGUE_SYSTEM, SourceFeatures
+from payloads.verdict.features.groups.photometry import CATALOGUE_SYSTEM
+from payloads.verdict.features.groups.stars import SourceFeatures
 from payloads.verdict.peers import NightTable
 from payloads.verdict.signals.expected_background import predict_from_rows
 from payloads.verdict.star_shapes import has_rings, has_trails

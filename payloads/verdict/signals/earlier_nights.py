@@ -10,7 +10,7 @@ from numpy.lib.stride_tricks import sliding_window_view
 
 from payloads.verdict.baselines import N_RECENT_NIGHTS, BaselineQuantity, NightBaselines
 from payloads.verdict.estimators import find_quantile
-from payloads.verdict.features.models import Units
+from payloads.verdict.features.groups.setup import Units
 from payloads.verdict.signals.usual import MIN_ESTABLISHED_NIGHTS
 from rapid.definitions.exposure.ids import day_obs_to_datetime
 

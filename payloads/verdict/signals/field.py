@@ -7,7 +7,7 @@ import numpy as np
 
 from payloads.verdict.baselines import BaselineQuantity
 from payloads.verdict.estimators import MIN_BASELINE_EXPOSURES, N_LASTING_EXPOSURES
-from payloads.verdict.features.models import Region, RegionKind
+from payloads.verdict.features.groups.regions import Region, RegionKind
 from payloads.verdict.optics import has_optical_design
 from payloads.verdict.peers import NightTable
 from payloads.verdict.requirements import Thresholds

@@ -15,7 +15,9 @@ from payloads.verdict.estimators import (
     find_median,
     find_quantile,
 )
-from payloads.verdict.features.models import CATALOGUE_SYSTEM, Estimate, RegionKind
+from payloads.verdict.features.groups.photometry import CATALOGUE_SYSTEM
+from payloads.verdict.features.groups.record import Estimate
+from payloads.verdict.features.groups.regions import RegionKind
 from payloads.verdict.peers import CLEARLY_FAINTER_MAG, MAX_RECENT_S, NightTable
 from payloads.verdict.requirements import Thresholds
 from payloads.verdict.signals.earlier_nights import N_THROUGHPUT_NIGHTS, find_throughput_decline

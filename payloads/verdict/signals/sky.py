@@ -14,7 +14,7 @@ from payloads.verdict.estimators import (
     find_quantile,
     list_measured,
 )
-from payloads.verdict.features.models import Background
+from payloads.verdict.features.groups.background import Background
 from payloads.verdict.peers import NightTable
 from payloads.verdict.signals.earlier_nights import find_usual_sky_excess
 from payloads.verdict.signals.expected_background import find_growth, predict_background, predict_variance_at_level

@@ -11,7 +11,9 @@ from pathlib import Path
 import structlog
 
 from payloads.verdict.features.depth import measure_depth_mmag
-from payloads.verdict.features.models import CATALOGUE_SYSTEM, ExposureSetup, Features
+from payloads.verdict.features.groups.photometry import CATALOGUE_SYSTEM
+from payloads.verdict.features.groups.setup import ExposureSetup
+from payloads.verdict.features.models import Features
 from payloads.verdict.features.units import with_gain_of_camera
 from payloads.verdict.judge import is_judged_by_features
 from payloads.verdict.requirements import load_requirements

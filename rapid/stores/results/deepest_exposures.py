@@ -11,7 +11,8 @@ from weakref import WeakKeyDictionary
 
 import sqlalchemy as sa
 
-from payloads.verdict.features.models import CATALOGUE_SYSTEM, ExposureSetup
+from payloads.verdict.features.groups.photometry import CATALOGUE_SYSTEM
+from payloads.verdict.features.groups.setup import ExposureSetup
 from rapid.stores.results.feature_schema import (
     HAS_ARRIVED_EARLIER,
     BaselineSeries,

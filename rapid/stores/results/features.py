@@ -27,7 +27,9 @@ from payloads.verdict.baselines import (
 )
 from payloads.verdict.dark_sky import baselines_with_dark_sky, with_dark_sky
 from payloads.verdict.estimators import CLEAR_WIDTH_MAG
-from payloads.verdict.features.models import CATALOGUE_SYSTEM, IDS_PER_EPOCH, ExposureSetup, Features, Units
+from payloads.verdict.features.groups.photometry import CATALOGUE_SYSTEM
+from payloads.verdict.features.groups.setup import ExposureSetup, Units
+from payloads.verdict.features.models import IDS_PER_EPOCH, Features
 from payloads.verdict.requirements import Requirements
 from payloads.verdict.star_shapes import is_out_of_focus
 from rapid.definitions.exposure.arrival_stamp import get_clock_epoch

@@ -13,7 +13,9 @@ import sqlalchemy as sa
 
 from payloads.verdict.baselines import N_RECENT_NIGHTS, BaselineQuantity, ExposureHistory, summarise_night
 from payloads.verdict.estimators import MIN_BASELINE_EXPOSURES
-from payloads.verdict.features.models import CATALOGUE_SYSTEM, Estimate, Features, Photometry
+from payloads.verdict.features.groups.photometry import CATALOGUE_SYSTEM, Photometry
+from payloads.verdict.features.groups.record import Estimate
+from payloads.verdict.features.models import Features
 from payloads.verdict.requirements import load_requirements
 from payloads.verdict.signals import Signals
 from rapid.definitions.exposure.ids import N_SEQ_NUMS, make_exposure_id

@@ -14,7 +14,7 @@ from typing import Any
 import sqlalchemy as sa
 
 from payloads.verdict.features.depth import UNMATCHED_MMAG
-from payloads.verdict.features.models import CATALOGUE_SYSTEM
+from payloads.verdict.features.groups.photometry import CATALOGUE_SYSTEM
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.times import as_utc
 from rapid.stores.products.naming import StoredFile

@@ -7,7 +7,7 @@ import numpy as np
 import pytest
 
 from payloads.verdict.features.blur_budget import interpret_fit
-from payloads.verdict.features.models import Estimate
+from payloads.verdict.features.groups.record import Estimate
 from payloads.verdict.image_quality import AuxiliaryMeasurements, FieldShapes, separate_contributions
 from rapid.definitions.camera.geometry import focal_plane_to_field_angle
 from rapid.definitions.camera.store import load_camera

@@ -9,8 +9,8 @@ from payloads.focal_plane.statistics import focal_plane_metrics
 from payloads.mask import SAT
 from payloads.spectrum.payload import SpectrumQuickLook
 from payloads.verdict.baselines import ExposureHistory
+from payloads.verdict.features.groups.spectrum import MAX_SATURATED_ROWS
 from payloads.verdict.features.inputs import PlainDetector, ReferenceExposure
-from payloads.verdict.features.models import MAX_SATURATED_ROWS
 from payloads.verdict.judge import choose_judge, judge_features
 from payloads.verdict.requirements import load_requirements
 from rapid.alerts.blind_spots import GRADE, find_blind_spots

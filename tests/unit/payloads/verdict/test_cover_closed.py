@@ -2,7 +2,7 @@
 
 import pytest
 
-from payloads.verdict.features.models import TelescopeState
+from payloads.verdict.features.groups.telescope import TelescopeState
 from tests.support.features import judge_last, make_features
 
 OPEN = [make_features(index) for index in range(3)]

@@ -8,7 +8,7 @@ import pytest
 from typer.testing import CliRunner
 
 from payloads.verdict.baselines import ExposureHistory, summarise_night
-from payloads.verdict.features.models import Units
+from payloads.verdict.features.groups.setup import Units
 from payloads.verdict.judge import judge_features
 from payloads.verdict.peers import NightTable
 from rapid.cli import app

@@ -2,7 +2,9 @@
 
 import pytest
 
-from payloads.verdict.features.models import CATALOGUE_SYSTEM, Estimate, Region, RegionKind
+from payloads.verdict.features.groups.photometry import CATALOGUE_SYSTEM
+from payloads.verdict.features.groups.record import Estimate
+from payloads.verdict.features.groups.regions import Region, RegionKind
 from tests.support.features import judge_last, make_features, reported
 from tests.support.judged_series import judge_records
 

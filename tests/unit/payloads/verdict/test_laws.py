@@ -8,7 +8,7 @@ import numpy as np
 import pytest
 
 from payloads.verdict.causes import SHAPE_GROUPS
-from payloads.verdict.features.models import Region
+from payloads.verdict.features.groups.regions import Region
 from payloads.verdict.grades import SEVERITY
 from payloads.verdict.judge import judge_features
 from payloads.verdict.requirements import load_requirements

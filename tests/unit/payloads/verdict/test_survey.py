@@ -7,8 +7,9 @@ import pytest
 
 from payloads.verdict.contributions import AuxiliaryMeasurements
 from payloads.verdict.features.blur_budget import split_elongation
+from payloads.verdict.features.groups.telescope import TelescopeState
 from payloads.verdict.features.inputs import PlainDetector
-from payloads.verdict.features.models import Features, TelescopeState
+from payloads.verdict.features.models import Features
 from payloads.verdict.features.rotation import measure_arcs
 from rapid.definitions.camera.store import load_camera
 from tests.support.features import judge_last, make_features, reported

@@ -1,0 +1,1 @@
+"""The groups of measurements that make up `payloads.verdict.features.models.Features`."""
