@@ -70,8 +70,8 @@ def write_sweep_point(stage: Stage, seq_num: int, z_mm: float, *, has_fit: bool,
     write_summary(stage, seq_num, image_type="focus", metrics=metrics, info=info, **fields)
 
 
-def write_wavefront(stage: Stage, seq_num: int) -> None:
-    """Write the wavefront of an exposure, with four corners."""
+def write_wavefront(stage: Stage, seq_num: int, **fields) -> None:
+    """Write the wavefront of an exposure, with four corners. The fields are those of `write_summary`."""
     zernikes = [0.1 - 0.01 * k for k in range(len(NOLL_INDICES))]
     errors = [0.01] * len(NOLL_INDICES)
     sites = [
@@ -104,7 +104,8 @@ def write_wavefront(stage: Stage, seq_num: int) -> None:
     metrics |= {"wavefront_field_fwhm_arcsec": 0.11}
     for j, value in zip(NOLL_INDICES, zernikes, strict=True):
         metrics |= {f"wavefront_z{j}_um": value, f"wavefront_z{j}_error_um": 0.01}
-    write_summary(stage, seq_num, pipeline="wavefront", metrics=metrics, products={"wavefront": key})
+    metrics |= fields.pop("metrics", {})
+    write_summary(stage, seq_num, pipeline="wavefront", metrics=metrics, products={"wavefront": key}, **fields)
 
 
 def write_bias(stage: Stage, seq_num: int, *, is_bad: bool) -> None:

@@ -252,6 +252,7 @@ def _make_pair(group: str, summaries: list[ExposureSummary]) -> DonutPair:
         DefocusedExposure(
             exposure_id=summary.exposure,
             seq_num=summary.seq_num,
+            short_name=short_name_exposure(summary.exposure, summary.info),
             begin=summary.info.get("begin"),
             z_mm=summary.metadata.focus_z_mm,
             diameter_px=as_finite_float(summary.metrics.get("donut_diameter_px_median")),
@@ -289,6 +290,7 @@ def _make_wavefront_view(summary: ExposureSummary) -> WavefrontView:
         exposure_id=summary.exposure,
         partner_id=None if partner_exposure_id is None else int(partner_exposure_id),
         seq_num=summary.seq_num,
+        short_name=short_name_exposure(summary.exposure, summary.info),
         pipeline=summary.pipeline,
         version=summary.version,
         begin=summary.info.get("begin"),

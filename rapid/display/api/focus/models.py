@@ -67,6 +67,7 @@ class DefocusedExposure(NoExtraFieldsModel):
 
     exposure_id: int
     seq_num: int
+    short_name: str = ""
     begin: datetime | None = None
     z_mm: float | None = None
     diameter_px: float | None = Field(default=None, description="Median over donuts and detectors.")
@@ -113,6 +114,7 @@ class WavefrontView(NoExtraFieldsModel):
         default=None, description="The exposure on the other side of focus, if there is one."
     )
     seq_num: int
+    short_name: str = ""
     pipeline: str
     version: int
     begin: datetime | None = None

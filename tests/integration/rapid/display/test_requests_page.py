@@ -89,7 +89,7 @@ def test_a_request_and_its_result_appear_live(open_requests, stage, request_serv
     expect(table_row(page, done)).to_contain_text("1 exposure, complete")
     table_row(page, done).get_by_role("button").first.click()
     detail = page.locator("tr.detail")
-    expect(detail.get_by_role("link", name=str(exposure(2)))).to_have_attribute("href", f"/exposure/{exposure(2)}")
+    expect(detail.get_by_role("link", name="000002")).to_have_attribute("href", f"/exposure/{exposure(2)}")
     expect(detail.get_by_role("link", name="mosaic")).to_be_visible()
     expect(detail).to_contain_text("0.74")
     assert page.url.endswith(f"?id={done}")

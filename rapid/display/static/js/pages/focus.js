@@ -4,9 +4,9 @@ import { tellUnknown } from "../shared/addressvalues.js";
 import { $, boot, el, getJSON, go, setText } from "../shared/dom.js";
 import { asShown } from "../shared/current.js";
 import { setOptions } from "../shared/options.js";
-import { dayObsOf, seqNumOf } from "../shared/exposure_ids.js";
-import { makeExposureLink } from "../shared/exposure_names.js";
-import { clock, DASH, number, seq, taiMs } from "../shared/format.js";
+import { dayObsOf } from "../shared/exposure_ids.js";
+import { makeExposureLink, makeExposureName } from "../shared/exposure_names.js";
+import { clock, DASH, number, taiMs } from "../shared/format.js";
 import { showDay, startLive } from "../shared/live.js";
 import { FocuserPanels } from "../widgets/focuser.js";
 import { listFocusState } from "../widgets/focus_state.js";
@@ -101,7 +101,7 @@ function showPairs() {
       el("td", { class: "num" }, withError(side.defocus_residual_um, side.defocus_residual_scatter_um, 1, "")), el("td", { class: "num" }, number(side.n_donuts, 0)),
       el("td", { class: "num" }, at ? "" : el("b", {}, number(pair.focus_offset_um, 1))), el("td", {}, at ? "" : pair.is_complete ? "" : el("span", { class: "state", "data-state": "partial" }, "only one side of focus"))));
   });
-  const heads = [["Seq"], ["Start (UTC)"], ["Filter"], ["Commanded defocus [mm]", 1], ["Diameter [px]", 1], ["Measured − commanded defocus [µm]", 1], ["Donuts per CCD", 1], ["Focus offset [µm]", 1], [""]];
+  const heads = [["Exposure"], ["Start (UTC)"], ["Filter"], ["Commanded defocus [mm]", 1], ["Diameter [px]", 1], ["Measured − commanded defocus [µm]", 1], ["Donuts per CCD", 1], ["Focus offset [µm]", 1], [""]];
   $("#pairs").replaceChildren(
     el("thead", {}, el("tr", {}, heads.map(([title, isNumber]) => (title ? el("th", { scope: "col", class: isNumber ? "num" : "" }, title) : el("td"))))),
     el("tbody", {}, rows));
@@ -112,7 +112,7 @@ async function showWavefront() {
   const fronts = night.wavefronts;
   tellUnknown("wavefront", frontAt && String(frontAt), fronts.map((one) => String(one.exposure_id)));
   const chosen = fronts.find((one) => one.exposure_id === frontAt) ?? fronts.find((one) => one.n_sites) ?? fronts[0];
-  choose($("#front-choice"), fronts.map((one) => ({ id: one.exposure_id, text: `${seq(one.seq_num)} ${one.physical_filter ?? ""} ${one.pipeline}` })), chosen?.exposure_id, "no wavefront");
+  choose($("#front-choice"), fronts.map((one) => ({ id: one.exposure_id, text: `${one.short_name} ${one.physical_filter ?? ""} ${one.pipeline}` })), chosen?.exposure_id, "no wavefront");
   wavefront = chosen ? await getJSON(`/api/exposures/${chosen.exposure_id}/wavefront`) : null;
   const hue = colours();
   const front = wavefront;
@@ -135,7 +135,7 @@ async function showWavefront() {
   $("#front-facts").replaceChildren(
     fact("Focus offset", withError(front.focus_offset_um, front.focus_offset_error_um, 1, "µm"), "from the defocus term Z4"),
     fact("Aberrations", withError(front.aberration_fwhm_arcsec, null, 2, "″"), "added to the FWHM in quadrature"),
-    fact("Donut pairs", front.n_pairs === null ? DASH : `${front.n_pairs}/${front.n_pairs_possible ?? DASH}`, front.partner_id ? `used/possible, with exposure ${seq(seqNumOf(front.partner_id))}` : "used/possible, on the corner sensors"),
+    fact("Donut pairs", front.n_pairs === null ? DASH : `${front.n_pairs}/${front.n_pairs_possible ?? DASH}`, front.partner_id ? ["used/possible, with exposure ", makeExposureName(front.partner_id, dayObs)] : "used/possible, on the corner sensors"),
     ...(front.note ? [fact("Note", "▲", front.note, "warn")] : []));
   showSites(front);
 }
@@ -155,14 +155,14 @@ function showHistory() {
   const kinds = [["sweep", "dot", hue.blue, "focus sweep"], ["pair", "diamond", hue.orange, "donut pair"], ["wavefront", "square", hue.green, "wavefront"]].filter(([kind]) => night.history.some((point) => point.kind === kind));
   const at = (point) => taiMs(point.begin);
   historyPlot.show({
-    series: kinds.map(([kind, shape, colour, name]) => ({ name, shape, colour, points: night.history.filter((point) => point.kind === kind).map((point) => ({ x: at(point), y: asBest(point.focus_offset_um), e: asBest(point.error_um), pick: point.exposure_id, title: `${name}, ${point.short_name || seq(point.seq_num)}` })) })),
+    series: kinds.map(([kind, shape, colour, name]) => ({ name, shape, colour, points: night.history.filter((point) => point.kind === kind).map((point) => ({ x: at(point), y: asBest(point.focus_offset_um), e: asBest(point.error_um), pick: point.exposure_id, title: `${name}, ${point.short_name}` })) })),
     empty: "No focus sweep or donuts this night",
   });
   $("#history-legend").replaceChildren(...kinds.map(([, shape, colour, name]) => el("span", {}, el("i", { class: shape, style: `--hue: ${colour}` }), name)));
   const terms = [[5, "Z5 astigmatism 45°", "dot", hue.blue], [6, "Z6 astigmatism 0°", "diamond", hue.orange], [7, "Z7 coma y", "square", hue.green], [8, "Z8 coma x", "ring", hue.pink], [11, "Z11 spherical", "dot", hue.grey]];
   const fronts = [...night.wavefronts].reverse();
   aberrationPlot.show({
-    series: terms.map(([j, name, shape, colour]) => ({ name, shape, colour, joined: true, points: fronts.filter((one) => one.noll.includes(j)).map((one) => ({ x: at(one), y: one.zernikes_um[one.noll.indexOf(j)], e: one.errors_um[one.noll.indexOf(j)], pick: one.exposure_id, title: `${name}, seq ${seq(one.seq_num)}` })) })),
+    series: terms.map(([j, name, shape, colour]) => ({ name, shape, colour, joined: true, points: fronts.filter((one) => one.noll.includes(j)).map((one) => ({ x: at(one), y: one.zernikes_um[one.noll.indexOf(j)], e: one.errors_um[one.noll.indexOf(j)], pick: one.exposure_id, title: `${name}, ${one.short_name}` })) })),
     empty: "No wavefront was measured this night",
   });
   $("#aberration-legend").replaceChildren(...terms.map(([, name, shape, colour]) => el("span", {}, el("i", { class: shape, style: `--hue: ${colour}` }), name)));

@@ -5,7 +5,7 @@ import { change, showWho } from "../shared/access.js";
 import { analysisReport, analysisTitle } from "../widgets/analysis.js";
 import { getCurrentNight } from "../shared/current_night.js";
 import { $, boot, el, getJSON, setText } from "../shared/dom.js";
-import { makeExposureName } from "../shared/exposure_names.js";
+import { makeExposureLink, makeExposureName } from "../shared/exposure_names.js";
 import { makeChangeButton } from "../shared/controls.js";
 import { followJobWaits } from "../shared/job_waits.js";
 import { clock, DASH, number, span } from "../shared/format.js";
@@ -215,7 +215,7 @@ function exposures(list) {
   return el("div", { class: "span scroll" }, el("h2", {}, "Results"), el("table", { class: "grid" },
     el("thead", {}, el("tr", {}, head.map((title, at) => el("th", { scope: "col", class: keys[at - 4] ? "num" : null }, title)))),
     el("tbody", {}, list.map((one) => el("tr", {},
-      el("td", {}, el("a", { href: `/exposure/${one.exposure_id}` }, String(one.exposure_id))), el("td", {}, one.pipeline),
+      el("td", {}, makeExposureLink(one.exposure_id, getCurrentNight())), el("td", {}, one.pipeline),
       el("td", {}, el("span", { class: "state", "data-state": one.is_complete ? "complete" : "partial" }, `${one.n_finished}/${one.n_expected}`)),
       el("td", { class: "wrap" }, one.verdict ? el("span", { class: "mark", "data-mark": shownGrade(one) }, gradeText(one)) : DASH),
       keys.map((key) => el("td", { class: "num" }, number(one.metrics[key], quantityOf(key, camera).decimals))),

@@ -36,17 +36,35 @@ async function askForNames() {
   }
 }
 
+/** @param {number} exposureId */
+function askForName(exposureId) {
+  if (names.has(exposureId)) return;
+  names.set(exposureId, "");
+  if (unasked.push(exposureId) === 1) queueMicrotask(askForNames);
+}
+
+/** @type {(exposureId: number, shownNight: ?number) => string} */
+const formatOtherNight = (exposureId, shownNight) =>
+  dayObsOf(exposureId) === shownNight ? "" : `${day(dayObsOf(exposureId))}/`;
+
+/**
+ * Return the name of an exposure as a text, for a label that is drawn again and again. See `makeExposureName`.
+ * @param {number} exposureId
+ * @param {?number} shownNight
+ */
+export function formatExposureName(exposureId, shownNight) {
+  askForName(exposureId);
+  return formatOtherNight(exposureId, shownNight) + nameOf(exposureId);
+}
+
 /**
  * Return an element with the name of an exposure, which is filled in when the server has given it.
  * @param {number} exposureId
  * @param {?number} shownNight An exposure of any other night has its date in front, as the commands take it.
  */
 export function makeExposureName(exposureId, shownNight = null) {
-  if (!names.has(exposureId)) {
-    names.set(exposureId, "");
-    if (unasked.push(exposureId) === 1) queueMicrotask(askForNames);
-  }
-  const night = dayObsOf(exposureId) === shownNight ? "" : `${day(dayObsOf(exposureId))}/`;
+  askForName(exposureId);
+  const night = formatOtherNight(exposureId, shownNight);
   const name = el("span", { "data-name-of": exposureId }, nameOf(exposureId));
   return el("span", { class: "exposure-name", title: `Exposure ${exposureId}` }, night, name);
 }

@@ -1,7 +1,6 @@
 // Show another exposure or the template in place of the picture, with the same view and stretch.
 
-import { dayObsOf } from "../shared/exposure_ids.js";
-import { learnName, nameOf } from "../shared/exposure_names.js";
+import { formatExposureName, learnName } from "../shared/exposure_names.js";
 import { getJSON } from "../shared/dom.js";
 import { nearestTo, placeOnSky, shiftByStars } from "./align.js";
 import { ExposureData } from "./exposuredata.js";
@@ -18,7 +17,7 @@ export class Blink {
   }
 
   nameOf({ id }) {
-    return dayObsOf(id) === this.viewer.row.day_obs ? nameOf(id) : String(id);
+    return formatExposureName(id, this.viewer.row.day_obs);
   }
 
   get isLoading() {

@@ -1,6 +1,7 @@
 // The card beside a spot in the picture. It stays until Esc or the next measurement.
 
 import { el } from "../shared/dom.js";
+import { makeExposureName } from "../shared/exposure_names.js";
 import { number } from "../shared/format.js";
 import { boxCard, contourCard, cutCard, lineCard } from "./areacards.js";
 import { apply, boundsOf, clamp, cornersOf } from "./geometry.js";
@@ -96,7 +97,7 @@ export class Card {
     const { links, copies } = viewer.exposure.picture;
     this.keepFocus();
     this.node.replaceChildren(
-      el("header", {}, el("b", {}, title, place.exposure_id === viewer.id ? "" : ` in ${place.exposure_id}`), kinds, el("button", { "aria-label": "Close (Esc)", onclick: () => this.close() }, "✕")),
+      el("header", {}, el("b", {}, title, place.exposure_id === viewer.id ? "" : [" in ", makeExposureName(place.exposure_id, viewer.row.day_obs)]), kinds, el("button", { "aria-label": "Close (Esc)", onclick: () => this.close() }, "✕")),
       warning ? el("p", { class: "warning" }, `▲ ${warning}`) : "",
       el("div", { class: "figures" }, figures),
       el("dl", {}, [...rows, ...(end || isPending ? [] : placeRows(spot))].flatMap(([name, value, text]) => [el("dt", {}, name), el("dd", {}, el("span", {}, value), text ? copy("copy", text, `copy ${name}`) : null)])),

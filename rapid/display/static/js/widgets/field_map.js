@@ -2,7 +2,7 @@
 
 import { ColourScale } from "../shared/colours.js";
 import { el, fit, getJSON, paintable, theme } from "../shared/dom.js";
-import { nameOf } from "../shared/exposure_names.js";
+import { makeExposureName } from "../shared/exposure_names.js";
 import { describeFaults, outlineFault } from "../shared/fault_marks.js";
 import { enclose, fitFrame } from "../shared/focal_plane_frame.js";
 import { findLimit } from "../shared/limit_scale.js";
@@ -99,8 +99,8 @@ export async function makeFieldMap(row, quantity, { needsPattern = false } = {})
   const gradient = Array.from({ length: N_STOPS }, (_, at) => `rgb(${scale.at(at / (N_STOPS - 1)).join(" ")})`);
   const caption = [
     spread,
-    referenceId && `relative to ${nameOf(referenceId)}`,
-    limit && `limit ${isFwhm ? formatSizeLimit(limit) : format(limit) + unit}`,
+    ...(referenceId ? [", relative to ", makeExposureName(referenceId, row.day_obs)] : []),
+    limit && `, limit ${isFwhm ? formatSizeLimit(limit) : format(limit) + unit}`,
   ];
   const bar = el("i", { style: `background: linear-gradient(90deg, ${gradient})` });
   return [
@@ -112,7 +112,7 @@ export async function makeFieldMap(row, quantity, { needsPattern = false } = {})
       bar,
       `${format(high)}${unit}${isFwhm ? " worse" : ""}`,
     ),
-    el("p", { class: "caption" }, caption.filter(Boolean).join(", ")),
+    el("p", { class: "caption" }, caption.filter(Boolean)),
     ...(map.has_expired_details ? [el("p", { class: "caption" }, EXPIRED)] : []),
   ];
 }

@@ -1,6 +1,7 @@
 // A chart of points with errors, curves and marks, on a canvas: focus sweeps, Zernikes, histories, trends.
 
 import { el, fit, hideTip, paintable, showTip, theme } from "../shared/dom.js";
+import { makeExposureName } from "../shared/exposure_names.js";
 import { clock, number } from "../shared/format.js";
 
 const [RIGHT, TOP, FOOT] = [12, 20, 34];
@@ -32,7 +33,7 @@ export class Plot {
   }
 
   /**
-   * @param series [{name, colour, shape: dot|ring|square|diamond|line|steps, points: [{x, y, e, hollow, pick, tip: [nodes]}]}]
+   * @param series [{name, colour, shape: dot|ring|square|diamond|line|steps, points: [{x, y, e, hollow, pick, exposure, tip: [nodes]}]}]
    * @param marks [{x, label, colour, dashed}] upright lines; bands [{low, high}] of y; range [x0, x1] to show
    */
   show({ series, marks = [], bands = [], range = null, empty = "Nothing measured" }) {
@@ -196,7 +197,7 @@ export class Plot {
   card(spot) {
     const error = Number.isFinite(spot.e) && spot.e > 0 ? ` ± ${number(spot.e, this.y.decimals)}` : "";
     const at = this.x.time ? `${clock(spot.x)} UTC` : `${number(spot.x, this.x.decimals)} ${this.x.unit ?? ""}`;
-    return [el("div", {}, el("b", {}, spot.title ?? spot.name)), el("div", {}, `${number(spot.y, this.y.decimals)}${error} ${this.y.unit ?? ""}`), el("div", { class: "dim" }, at), ...(spot.tip ?? []).map((text) => el("div", {}, text))];
+    return [el("div", {}, el("b", {}, spot.title ?? spot.name)), el("div", {}, `${number(spot.y, this.y.decimals)}${error} ${this.y.unit ?? ""}`), el("div", { class: "dim" }, at), ...(spot.exposure ? [el("div", {}, makeExposureName(spot.exposure))] : []), ...(spot.tip ?? []).map((text) => el("div", {}, text))];
   }
 
   key(event) {

@@ -1,7 +1,8 @@
 // The overview at the top of a request's details: its main numbers, and a bar chart that compares its exposures.
 
 import { el } from "../shared/dom.js";
-import { nameOf } from "../shared/exposure_names.js";
+import { dayObsOf } from "../shared/exposure_ids.js";
+import { makeExposureName } from "../shared/exposure_names.js";
 import { number } from "../shared/format.js";
 import { quantityOf } from "../shared/quantities.js";
 import { formatSize } from "../shared/sizes.js";
@@ -38,7 +39,7 @@ function makeFocusCards(focus) {
 function makeChart(exposures, camera) {
   const key = CHARTED_METRICS.find((name) => exposures.some(({ metrics }) => typeof metrics[name] === "number"));
   if (!key || exposures.length > MAX_BARS) return null;
-  const names = exposures.map(({ exposure_id: id }) => nameOf(id));
+  const names = exposures.map(({ exposure_id: id }) => makeExposureName(id, dayObsOf(id)));
   const values = exposures.map(({ metrics }) => metrics[key]);
   return makeBars(names, values, quantityOf(key, camera), "exposure");
 }

@@ -6,7 +6,7 @@ import { change } from "../shared/access.js";
 import { $, el, getJSON, go, setText } from "../shared/dom.js";
 import { setOptions } from "../shared/options.js";
 import { seqNumOf } from "../shared/exposure_ids.js";
-import { number, seq, taiMs } from "../shared/format.js";
+import { number, taiMs } from "../shared/format.js";
 import { loadPanel } from "../shared/panel_loader.js";
 import { quantityOf } from "../shared/quantities.js";
 import { pluralize } from "../shared/titles.js";
@@ -118,7 +118,7 @@ function drawSky(found) {
     name: one.key.condition || "no filter",
     shape: shapes[Math.floor(index / hues.length) % shapes.length],
     colour: hues[index % hues.length],
-    points: one.amps[""].map((y, at) => ({ x: when(one, at), y, pick: one.exposures[at], title: one.key.condition, tip: [String(one.days[at])] })),
+    points: one.amps[""].map((y, at) => ({ x: when(one, at), y, pick: one.exposures[at], title: one.key.condition, exposure: one.exposures[at] })),
   }));
   const times = series.flatMap(({ points }) => points.map(({ x }) => x));
   const { limit } = found.series[0];
@@ -135,7 +135,7 @@ function draw(found) {
   const amps = [...new Set(found.series.flatMap((one) => Object.keys(one.amps)))].sort();
   const select = $("#trend-amp");
   setOptions(select, [el("option", { value: "" }, "all amplifiers"), ...amps.filter(Boolean).map((amp) => el("option", { value: amp }, amp))], wanted.amp);
-  const pointsOf = (amp) => found.series.flatMap((one) => (one.amps[amp] ?? []).map((value, at) => (value === null ? null : { x: when(one, at), y: value, pick: one.exposures[at], title: `${amp || "detector"} ${seq(seqNumOf(one.exposures[at]))}`, tip: [String(one.days[at]), ...(one.times?.[at] ? [] : ["no start time"])] })).filter(Boolean));
+  const pointsOf = (amp) => found.series.flatMap((one) => (one.amps[amp] ?? []).map((value, at) => (value === null ? null : { x: when(one, at), y: value, pick: one.exposures[at], title: amp || "detector", exposure: one.exposures[at], tip: one.times?.[at] ? [] : ["no start time"] })).filter(Boolean));
   const series = amps.filter((amp) => amp !== select.value).map((amp) => ({ name: amp || "detector", shape: select.value ? "ring" : "dot", colour: select.value ? hue.grey : hue.blue, joined: !select.value, points: pointsOf(amp) }));
   if (select.value) series.push({ name: select.value, shape: "dot", colour: hue.orange, joined: true, points: pointsOf(select.value) });
   const alarms = (found.alarms ?? []).filter((alarm) => !alarm.amp || !select.value || alarm.amp === select.value);
