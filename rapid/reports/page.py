@@ -22,6 +22,7 @@ from rapid.base.text.people import name_person
 from rapid.reports.handover import Handover
 from rapid.reports.report_models import NightReport
 from rapid.stores.exclusions.groups import group_exclusions, name_group
+from rapid.stores.nightlog.models import group_notes
 
 MISSING_VALUE = "–"
 
@@ -53,6 +54,7 @@ _ENVIRONMENT = Environment(
     lstrip_blocks=True,
 )
 _ENVIRONMENT.filters |= {
+    "notes": group_notes,
     "number": _format_number,
     "percent": _format_percent,
     "duration": format_duration,

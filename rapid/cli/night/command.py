@@ -109,6 +109,7 @@ def log(
     Example: rapid night log 20261120 --csv > log.csv
     """
     from rapid.stores.nightlog.export import as_csv as to_csv
+    from rapid.stores.nightlog.models import group_notes
     from rapid.stores.nightlog.night import name_entries
     from rapid.stores.nightlog.store import NightLog
 
@@ -120,10 +121,13 @@ def log(
     elif as_csv:
         print(to_csv(entries), end="")
     else:
-        for entry in entries:
+        for note in group_notes(entries):
+            entry = note.first
             flag = "".join(f" [{mark.value}]" for mark in (entry.flag, entry.verdict) if mark)
             subject = entry.short_name or "night "
-            if entry.lacks_results:
+            if len(note.entries) > 1:
+                subject = f"{len(note.entries)} exposures from {subject} to {note.entries[-1].short_name}"
+            if note.lacks_results:
                 subject += " (no results yet; check the number)"
             print(f"{entry.created_at:%H:%M:%S} {subject} {one_line(entry.author)}{flag}: {one_line(entry.text)}")
         if not entries:

@@ -20,16 +20,17 @@ from rapid.display.api.query_checks import check_exposures
 from rapid.display.api.routes import DayObs, ExposureId
 from rapid.display.live.archive import NightArchive
 from rapid.documents import NoExtraFieldsModel
-from rapid.errors import BadRequestError, NotFoundError
+from rapid.errors import BadRequestError, NotFoundError, RefusedError
 from rapid.job_queue.models import EventKind
 from rapid.stores.nightlog.export import as_csv
-from rapid.stores.nightlog.models import MAX_TEXT_LENGTH, Flag, LogEntry, collect_flags
+from rapid.stores.nightlog.models import MAX_TEXT_LENGTH, Flag, LogEntry, collect_flags, group_notes
 from rapid.stores.nightlog.night import name_entries
 from rapid.stores.nightlog.opinions import decide_grades, read_opinions
 from rapid.stores.nightlog.store import NightLog
 
 EntryId = Annotated[int, Path(gt=0, le=2**53, description="Entry id.")]
 IncludeHistory = Annotated[bool, Query(description="Include retracted and replaced entries.")]
+WholeNote = Annotated[bool, Query(description="Also change the other entries of its note on several exposures.")]
 
 
 class NightLogView(BaseModel):
@@ -37,6 +38,9 @@ class NightLogView(BaseModel):
 
     day_obs: int
     entries: list[LogEntry] = Field(description="Entries in order of time.")
+    notes: list[list[int]] = Field(
+        default_factory=list, description="The ids of the entries of each note that is about several exposures."
+    )
     flags: dict[int, Flag] = Field(description="Current flag by exposure id; exposures without a flag are omitted.")
     verdicts: dict[int, Judgement] = Field(
         default_factory=dict, description="Observers' grade by exposure id, set directly, by a flag or by an exclusion."
@@ -96,7 +100,35 @@ def log_routes(archive: NightArchive, known_exposures: ExposureLookup) -> APIRou
             with suppress(NotFoundError):  # Only this flag depends on the computed grade.
                 computed[exposure_id] = await archive.judgement(exposure_id)
         grades, _ = decide_grades(opinions, computed)
-        return NightLogView(day_obs=day_obs, entries=entries, flags=collect_flags(entries), verdicts=grades)
+        notes = [[entry.id for entry in note.entries] for note in group_notes(entries) if len(note.entries) > 1]
+        return NightLogView(
+            day_obs=day_obs, entries=entries, notes=notes, flags=collect_flags(entries), verdicts=grades
+        )
+
+    def list_other_ids(entry_id: int) -> list[int]:
+        """Return the ids of the other entries in the note of an entry."""
+        entries = store.entries(camera, day_obs=store.get(camera, entry_id).day_obs, history=True)
+        note_ids = ([entry.id for entry in note.entries] for note in group_notes(entries))
+        return [other_id for ids in note_ids if entry_id in ids for other_id in ids if other_id != entry_id]
+
+    async def change_entries(
+        change: Callable[[int], LogEntry], entry_id: int, action: str, *, whole_note: bool
+    ) -> LogEntry:
+        """Change an entry, or its whole note, and return what has become of that entry."""
+
+        def change_all() -> list[LogEntry]:
+            changed = []
+            for other_id in list_other_ids(entry_id) if whole_note else ():
+                with suppress(RefusedError):  # Somebody has changed or overruled this one meanwhile.
+                    changed.append(change(other_id))
+            return [*changed, change(entry_id)]  # It comes last, so that a request can be repeated after an outage.
+
+        *others, entry = await asyncio.to_thread(change_all)
+        if others:  # Pages reload the grades of all exposures after this event, which flags may have changed.
+            await reader.announce(EventKind.LOG_CHANGED, "log", {"what": "graded", "day_obs": entry.day_obs})
+        else:
+            await announce_change(entry, action)
+        return entry
 
     @router.get("/api/log/{day_obs}", summary="The night log")
     async def night_log(day_obs: DayObs, history: IncludeHistory = False) -> NightLogView:
@@ -150,25 +182,20 @@ def log_routes(archive: NightArchive, known_exposures: ExposureLookup) -> APIRou
         return entry
 
     @router.patch("/api/log/{entry_id}", summary="Edit an entry")
-    async def edit(entry_id: EntryId, request: EditRequest, user: Author) -> LogEntry:
+    async def edit(entry_id: EntryId, request: EditRequest, user: Author, whole_note: WholeNote = False) -> LogEntry:
         """Replace an entry by one with another text. The earlier text stays in the history."""
-        author, now = name_observer(user), utc_now()
-        entry = await asyncio.to_thread(store.edit, camera, entry_id, text=request.text, author=author, now=now)
-        await announce_change(entry, "replaced")
-        return entry
+        change = partial(store.edit, camera, text=request.text, author=name_observer(user), now=utc_now())
+        return await change_entries(change, entry_id, "replaced", whole_note=whole_note)
 
     @router.post("/api/log/{entry_id}/restoration", status_code=201, summary="Restore a retracted entry")
-    async def restore(entry_id: EntryId, _: Author) -> LogEntry:
+    async def restore(entry_id: EntryId, _: Author, whole_note: WholeNote = False) -> LogEntry:
         """Write a retracted entry again, with its author and time."""
-        entry = await asyncio.to_thread(store.restore, camera, entry_id)
-        await announce_change(entry, "written")
-        return entry
+        return await change_entries(partial(store.restore, camera), entry_id, "written", whole_note=whole_note)
 
     @router.delete("/api/log/{entry_id}", summary="Retract an entry")
-    async def retract(entry_id: EntryId, user: Author) -> LogEntry:
+    async def retract(entry_id: EntryId, user: Author, whole_note: WholeNote = False) -> LogEntry:
         """Retract an entry. It stays in the history, with the user who retracted it."""
-        entry = await asyncio.to_thread(store.retract, camera, entry_id, by=name_observer(user), now=utc_now())
-        await announce_change(entry, "retracted")
-        return entry
+        change = partial(store.retract, camera, by=name_observer(user), now=utc_now())
+        return await change_entries(change, entry_id, "retracted", whole_note=whole_note)
 
     return router

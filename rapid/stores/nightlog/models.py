@@ -2,7 +2,8 @@
 
 import re
 from collections.abc import Iterable
-from datetime import datetime
+from dataclasses import dataclass
+from datetime import datetime, timedelta
 from enum import StrEnum
 
 from pydantic import Field
@@ -12,6 +13,10 @@ from rapid.documents import FrozenModel
 from rapid.errors import FieldError, RefusedError
 
 MAX_TEXT_LENGTH = 4000
+
+MAX_NOTE_GAP = timedelta(seconds=30)
+"""Time between two equal entries up to which they count as one note. A form writes those of a range one by one."""
+
 _UNPRINTABLE = re.compile(r"[\x00-\x08\x0b-\x1f\x7f]")
 
 
@@ -74,6 +79,45 @@ class LogEntry(FrozenModel):
     def is_override(self) -> bool:
         """Whether the observer's grade differs from the computed one."""
         return self.verdict is not None and self.verdict is not self.judged
+
+
+@dataclass(frozen=True)
+class Note:
+    """The entries in which a person has said the same about one or several exposures, in the order of those."""
+
+    entries: tuple[LogEntry, ...]
+
+    @property
+    def first(self) -> LogEntry:
+        """The entry of the first exposure. The others have the same author, text, flag and grade."""
+        return self.entries[0]
+
+    @property
+    def lacks_results(self) -> bool:
+        """Whether one of its exposures has no results."""
+        return any(entry.lacks_results for entry in self.entries)
+
+
+def group_notes(entries: Iterable[LogEntry]) -> list[Note]:
+    """Return some entries as notes, in the order in which they were written.
+
+    A note on a range is stored as one entry for each exposure. A grade without a text or a flag is a note by itself.
+    """
+    entries = list(entries)
+    replaced_ids = {entry.replaces for entry in entries}
+    groups: list[dict[int | None, LogEntry]] = []
+    newest: dict[object, tuple[datetime, dict[int | None, LogEntry]]] = {}
+    for entry in sorted(entries, key=lambda entry: (entry.created_at, entry.id)):
+        content = entry.day_obs, entry.author, entry.text, entry.flag, entry.verdict, entry.is_override
+        fate = entry.retracted_at, entry.id in replaced_ids
+        key = (content, fate) if entry.exposure_id and (entry.text or entry.flag) else entry.id
+        written_at, group = newest.get(key, (entry.created_at, {}))
+        if not group or entry.exposure_id in group or entry.created_at - written_at > MAX_NOTE_GAP:
+            groups.append(group := {})
+        group[entry.exposure_id] = entry
+        newest[key] = entry.created_at, group
+    groups.sort(key=lambda group: min(entry.id for entry in group.values()))
+    return [Note(tuple(sorted(group.values(), key=lambda entry: entry.exposure_id or 0))) for group in groups]
 
 
 def check_text(text: str) -> str:

@@ -1,21 +1,27 @@
 """Forms name exposures as the commands do, changes can be undone, and panels stay usable while they follow events."""
 
 import re
+from datetime import timedelta
 
 import httpx
 import pytest
 from playwright.sync_api import expect
 from pydantic import SecretStr
+from typer.testing import CliRunner
 
+from rapid.cli import app
 from rapid.coordination.control.store import ControlStore
 from rapid.definitions.pipeline.store import default_pipeline_registry
 from rapid.job_queue.models import WorkerMode
 from rapid.stores.exclusions.store import ExclusionStore
+from rapid.stores.nightlog.models import Flag
 from rapid.stores.nightlog.store import NightLog
+from rapid.stores.trends.search import TrendSearch
 from tests.support.browser import HeldRequest
 from tests.support.display.request_server_thread import RequestServerThread
-from tests.support.display.sample_night import write_summary
+from tests.support.display.sample_night import write_summary, write_wavefront
 from tests.support.display.stage import DAY_OBS, TOKEN, serve_display
+from tests.support.records import make_result
 from tests.support.stored_features import store_two_nights
 from tests.support.waiting import TIMEOUT_S
 
@@ -91,7 +97,82 @@ def test_a_note_names_a_range_of_files_and_is_refused_for_an_unknown_one(open_pa
 
     page.locator("#comment-seq").fill("light_012..light_013")
     page.get_by_role("button", name="Save").click()
-    expect(page.locator("article header a")).to_have_text(["light_013", "light_012"])
+    expect(page.locator("article header a")).to_have_text(["light_012", "light_013"])
+
+
+def test_a_note_on_a_range_is_shown_edited_retracted_and_restored_as_one(open_page, ordinary, serve):
+    log, camera = NightLog(ordinary.results.engine), ordinary.camera.name
+    page = open_page(f"{serve(with_token(ordinary))}/log/{DAY_OBS}#token={TOKEN}")
+    for index in range(5):
+        exposure_id, now = FIRST + 40_000 + 60 * index, ordinary.now + timedelta(seconds=index)
+        log.write(camera, DAY_OBS, author="bob", now=now, text="due", exposure_id=exposure_id, flag=Flag.JUNK)
+    page.reload()
+    expect(page.locator("article summary")).to_have_text(["5 exposures from light_010 to light_014"])
+    expect(page.locator("#n-entries")).to_have_text("1 entry, 5 flagged")
+
+    page.get_by_role("button", name="Edit the entry").click()
+    expect(page.get_by_role("dialog")).to_contain_text("all 5 exposures")
+    page.locator("#edit-text").fill("dew")
+    page.locator("dialog .primary").click()
+    expect(page.locator("article p")).to_have_text(["dew"])
+
+    page.get_by_role("button", name="Retract the entry").click()
+    expect(page.locator("#n-entries")).to_have_text("0 entries")
+    page.get_by_role("button", name="Restore the entry").click()
+    expect(page.locator("#n-entries")).to_have_text("1 entry, 5 flagged")
+    expect(page.locator("article")).to_have_count(1)
+    assert [(entry.text, entry.flag) for entry in log.entries(camera)] == [("dew", Flag.JUNK)] * 5
+
+
+def test_one_exposure_can_be_taken_out_of_a_note_and_stays_out(stage, url):
+    log, camera, now = NightLog(stage.results.engine), stage.camera.name, stage.now
+    first, second, third = (
+        log.write(camera, DAY_OBS, author="bob", now=now, text="dew", exposure_id=FIRST + seq_num).id
+        for seq_num in (1, 2, 3)
+    )
+    with httpx.Client(base_url=f"{url}/api", headers=SIGNED_IN, timeout=TIMEOUT_S) as client:
+        client.delete(f"/log/{second}")
+        assert client.get(f"/log/{DAY_OBS}").json()["notes"] == [[first, third]]
+        assert [client.delete(f"/log/{third}?whole_note=true").status_code for _ in range(2)] == [200, 409]
+        assert client.post(f"/log/{third}/restoration?whole_note=true").json()["replaces"] == third
+
+    assert sorted(entry.seq_num for entry in log.entries(camera)) == [1, 3]
+
+
+def test_the_command_the_handover_and_the_report_give_a_note_on_a_range_once(ordinary, serve):
+    log, now = NightLog(ordinary.results.engine), ordinary.now
+    for index in range(5):
+        log.write("Ordinary", DAY_OBS, author="bob", now=now, text="dewy", exposure_id=FIRST + 40_000 + 60 * index)
+    url = serve(ordinary.settings)
+    settings = {"RAPID_CAMERA": "Ordinary", "RAPID_RESULTS_URL": ordinary.settings.results_url}
+    paths = (f"night/{DAY_OBS}/report", f"handover/{DAY_OBS + 1}")
+    texts = [re.sub("<.*?>", "", httpx.get(f"{url}/{path}", timeout=TIMEOUT_S).text) for path in paths]
+
+    for text in (*texts, CliRunner().invoke(app, ["night", "log", str(DAY_OBS)], env=settings).output):
+        assert "5 exposures from light_010 to light_014" in text
+        assert text.count("dewy") == text.count("5 exposures from")
+
+
+def test_the_tooltip_of_a_trend_names_the_exposure(open_page, ordinary, serve):
+    result = make_result(40_120, 0, pipeline="bias", image_type="bias", amps={"C00": {"mean_e": 0.5}}, metrics={})
+    ordinary.results.put_result(result.model_copy(update={"camera": "Ordinary"}))
+    TrendSearch(ordinary.results.engine).run("Ordinary")
+    page = open_page(f"{serve(ordinary.settings)}/calibrations")
+    expect(page.locator("#trend")).to_have_attribute("data-points", "1")
+    page.locator("#trend").press("ArrowRight")
+    expect(page.get_by_role("tooltip")).to_contain_text("2026-11-20/light_012")
+
+
+def test_the_labels_of_wavefronts_name_their_exposures(open_page, ordinary, serve):
+    for index in (5, 6):
+        info = {"camera": "Ordinary", "file_name": f"donut_{index}.fits"}
+        write_wavefront(ordinary, 40_000 + 60 * index, info=info, metrics={"wavefront_partner": FIRST + 40_060})
+    page = open_page(f"{serve(ordinary.settings)}/focus/{DAY_OBS}")
+    expect(page.locator("#front-choice option")).to_have_text([re.compile("^donut_6 "), re.compile("^donut_5 ")])
+    expect(page.locator("#front-facts")).to_contain_text("with exposure light_011")
+    for chart in ("#history", "#aberrations"):
+        page.locator(chart).press("ArrowRight")
+        expect(page.get_by_role("tooltip")).to_contain_text("donut_")
 
 
 def test_a_note_is_edited_retracted_and_restored(open_page, stage, url):

@@ -2,7 +2,7 @@
 
 import { redraw } from "../shared/redraw.js";
 import { showWho } from "../shared/access.js";
-import { makeCommentForm, makeEntries } from "../widgets/comments.js";
+import { listNotes, makeCommentForm, makeEntries } from "../widgets/comments.js";
 import { $, below, boot, el, getHTML, getJSON, setText } from "../shared/dom.js";
 import { day } from "../shared/format.js";
 import { showDay, startLive } from "../shared/live.js";
@@ -23,8 +23,8 @@ async function followNight() {
 }
 
 /** The grades that have no note are folded, so that a review by key does not bury the notes. */
-function listEntries(entries) {
-  const shown = makeEntries(entries, { isShown: (entry) => entry.day_obs === dayObs, withExposure: true, onChange: () => live.later.now() }).reverse();
+function listEntries(log) {
+  const shown = makeEntries(log, { isShown: (entry) => entry.day_obs === dayObs, withExposure: true, onChange: () => live.later.now() }).reverse();
   const elementsOf = (items) => items.map(({ element }) => element);
   const grades = shown.filter(({ entry }) => !entry.text && !entry.flag);
   if (grades.length < 2) return shown.length ? elementsOf(shown) : [el("p", { class: "dim" }, "No entries for this night yet.")];
@@ -40,11 +40,12 @@ async function load(signal) {
     return;
   }
   for (const [id, url] of [["csv", `/api/log/${dayObs}/csv`], ["json", `/api/log/${dayObs}`], ["report", `/night/${dayObs}/report`]]) $(`#${id}`).href = below(url);
-  const { entries, flags } = await getJSON(`/api/log/${dayObs}?history=${withHistory}`, { signal });
+  const { entries, notes, flags } = await getJSON(`/api/log/${dayObs}?history=${withHistory}`, { signal });
   awaited = entries.filter((entry) => entry.lacks_results).map((entry) => entry.exposure_id);
   const nFlags = Object.keys(flags).length;
-  setText($("#n-entries"), `${entries.length} ${entries.length === 1 ? "entry" : "entries"}${nFlags ? `, ${nFlags} flagged` : ""}`);
-  redraw($("#entries"), ...listEntries(entries));
+  const nNotes = listNotes({ entries, notes }).size;
+  setText($("#n-entries"), `${nNotes} ${nNotes === 1 ? "entry" : "entries"}${nFlags ? `, ${nFlags} flagged` : ""}`);
+  redraw($("#entries"), ...listEntries({ entries, notes }));
   loadHandover.now();
 }
 

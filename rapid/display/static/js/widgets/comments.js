@@ -20,6 +20,9 @@ import { askForChange } from "./change_dialog.js";
  *   replaces: ?number, retracted_at: ?string, retracted_by: ?string}} Entry
  */
 
+/** @typedef {Entry[]} Note The entries that say the same about one or several exposures. */
+/** @typedef {{entries: Entry[], notes: number[][]}} Log The model `rapid.display.api.nightlog.NightLogView`. */
+
 const MAX_TEXT_LENGTH = 4000;
 const MAX_EXPOSURES = 100;
 const FLAG_TITLES = {
@@ -29,65 +32,90 @@ const FLAG_TITLES = {
   none: "remove the flag",
 };
 
-/** @type {Map<number, Entry>} What was retracted on this page stays in view, so that it can be restored. */
+/** @type {Map<number, Note>} What was retracted on this page stays in view, so that it can be restored. */
 const retractedHere = new Map();
 
-/** @param {Entry} entry */
-function askToEdit(entry) {
+/**
+ * Return the address at which a note is changed.
+ * @param {Note} note
+ * @param {string} action
+ */
+const addressOf = (note, action = "") => `/api/log/${note[0].id}${action}${note.length > 1 ? "?whole_note=true" : ""}`;
+
+/** @param {Note} note */
+function askToEdit(note) {
+  const [entry] = note;
   const text = el("textarea", { id: "edit-text", name: "text", rows: 4, maxlength: MAX_TEXT_LENGTH }, entry.text);
+  const scope = note.length > 1 ? `This changes the entry of all ${note.length} exposures. ` : "";
   askForChange({
     title: "Edit the entry",
-    note: "The earlier text stays in the history of the night log.",
+    note: `${scope}The earlier text stays in the history of the night log.`,
     fields: [["Comment", text]],
-    actions: [
-      ["Save", () => text.value === entry.text || change("PATCH", `/api/log/${entry.id}`, { text: text.value })],
-    ],
+    actions: [["Save", () => text.value === entry.text || change("PATCH", addressOf(note), { text: text.value })]],
   });
 }
 
 /**
- * @param {Entry} entry
+ * @param {Note} note
  * @param {() => void} onChange
  */
-function makeEntryButtons(entry, onChange) {
+function makeEntryButtons(note, onChange) {
+  const [entry] = note;
   /** @param {string} verb */
   const describe = (verb) => ({ class: "plain", "aria-label": `${verb} the entry of ${namePerson(entry.author)}` });
   const retract = async () => {
-    const { retracted_at: at, retracted_by: by } = await change("DELETE", `/api/log/${entry.id}`);
-    retractedHere.set(entry.id, { ...entry, retracted_at: at, retracted_by: by });
+    const { retracted_at: at, retracted_by: by } = await change("DELETE", addressOf(note));
+    const retracted = note.map((one) => ({ ...one, retracted_at: at, retracted_by: by }));
+    retractedHere.set(entry.id, retracted);
     onChange();
   };
   const restore = async () => {
-    await change("POST", `/api/log/${entry.id}/restoration`);
+    await change("POST", addressOf(note, "/restoration"));
     retractedHere.delete(entry.id);
     onChange();
   };
   if (entry.retracted_at) return [makeChangeButton("Restore", restore, describe("Restore"))];
   return [
-    el("button", { type: "button", onclick: () => askToEdit(entry), ...describe("Edit") }, "Edit…"),
+    el("button", { type: "button", onclick: () => askToEdit(note), ...describe("Edit") }, "Edit…"),
     makeChangeButton("Retract", retract, describe("Retract")),
   ];
 }
 
+/** @param {Entry} entry */
+const makeLink = (entry) => el("a", { href: `/exposure/${entry.exposure_id}` }, entry.short_name);
+
 /**
- * @param {Entry} entry
+ * Return the name of what a note is about. Several exposures are listed in a fold.
+ * @param {Note} note
+ */
+function makeSubject(note) {
+  const [first, last] = [note[0], note[note.length - 1]];
+  if (!first.exposure_id) return el("span", {}, "the night");
+  if (note.length === 1) return makeLink(first);
+  const summary = el("summary", {}, `${note.length} exposures from ${first.short_name} to ${last.short_name}`);
+  const links = note.flatMap((entry) => [makeLink(entry), " "]);
+  return el("details", {}, summary, links);
+}
+
+/**
+ * @param {Note} note
  * @param {{withExposure: boolean, isReplaced: boolean, onChange: () => void}} options
  */
-function makeEntry(entry, { withExposure, isReplaced, onChange }) {
-  const { exposure_id: exposureId, flag, verdict } = entry;
-  const name = /\D/.test(entry.short_name) ? entry.short_name : `seq ${entry.short_name}`;
-  const subject = exposureId ? el("a", { href: `/exposure/${exposureId}` }, name) : el("span", {}, "the night");
+function makeEntry(note, { withExposure, isReplaced, onChange }) {
+  const [entry] = note;
+  const { flag, verdict } = entry;
+  const lacksResults = note.some((one) => one.lacks_results);
   const grade = verdict === entry.judged ? "verdict confirmed" : `overridden to ${verdict}`;
   const end = `${isReplaced ? "replaced" : "retracted"} by ${namePerson(entry.retracted_by ?? "")}`;
   const parts = [
     el("b", {}, namePerson(entry.author)),
     el("span", { class: "dim" }, `${clock(utcMs(entry.created_at))} UTC`),
-    withExposure && subject,
-    withExposure && entry.lacks_results && el("span", { class: "warning" }, "▲ no results yet; check the number"),
+    withExposure && makeSubject(note),
+    withExposure && lacksResults && el("span", { class: "warning" }, "▲ no results yet; check the number"),
     flag && el("span", { class: "flag", "data-flag": flag }, flag === "none" ? "flag removed" : flag),
     verdict && el("span", { class: "mark", "data-mark": verdict }, grade),
     entry.retracted_at && el("span", { class: "dim" }, end),
-    !isReplaced && el("span", { class: "entry-buttons" }, makeEntryButtons(entry, onChange)),
+    !isReplaced && el("span", { class: "entry-buttons" }, makeEntryButtons(note, onChange)),
   ];
   const attributes = { class: "entry", "data-id": entry.id, "data-gone": Boolean(entry.retracted_at) };
   return el(
@@ -99,16 +127,35 @@ function makeEntry(entry, { withExposure, isReplaced, onChange }) {
 }
 
 /**
- * Return the entries of a night or an exposure, oldest first, each with its element.
- * @param {Entry[]} entries
+ * Return the notes of a log, by the id of the first entry of each.
+ * @param {Log} log
+ * @returns {Map<number, Note>}
+ */
+export function listNotes({ entries, notes }) {
+  const byId = new Map(entries.map((entry) => [entry.id, [entry]]));
+  for (const [firstId, ...otherIds] of notes) {
+    for (const id of otherIds) {
+      byId.get(firstId)?.push(...(byId.get(id) ?? []));
+      byId.delete(id);
+    }
+  }
+  return byId;
+}
+
+/**
+ * Return the first entry of each note of a night or an exposure, oldest first, with the note's element.
+ * @param {Log} log
  * @param {{isShown: (entry: Entry) => boolean, withExposure: boolean, onChange: () => void}} options
  */
-export function makeEntries(entries, { isShown, ...options }) {
-  const replacedIds = new Set(entries.map((entry) => entry.replaces));
-  const retracted = [...retractedHere.values()].filter((entry) => isShown(entry) && !replacedIds.has(entry.id));
-  return [...new Map([...retracted, ...entries].map((entry) => [entry.id, entry])).values()]
-    .sort((a, b) => a.id - b.id)
-    .map((entry) => ({ entry, element: makeEntry(entry, { ...options, isReplaced: replacedIds.has(entry.id) }) }));
+export function makeEntries(log, { isShown, ...options }) {
+  const replacedIds = new Set(log.entries.map((entry) => entry.replaces));
+  const retracted = [...retractedHere].filter(([id, [entry]]) => isShown(entry) && !replacedIds.has(id));
+  return [...new Map([...retracted, ...listNotes(log)])]
+    .sort(([a], [b]) => a - b)
+    .map(([id, note]) => ({
+      entry: note[0],
+      element: makeEntry(note, { ...options, isReplaced: replacedIds.has(id) }),
+    }));
 }
 
 const makeErrorPlace = () => el("p", { class: "error", role: "alert", hidden: true });
@@ -190,10 +237,10 @@ export function mountComments(box, exposureId) {
   );
 
   async function load() {
-    const { entries, flags } = await getJSON(`/api/exposures/${exposureId}/log`);
+    const { entries, notes, flags } = await getJSON(`/api/exposures/${exposureId}/log`);
     box.dataset.flag = flags[exposureId] ?? "";
     setText(count, entries.length ? String(entries.length) : "none");
-    const shown = makeEntries(entries, { isShown: () => true, withExposure: false, onChange: reload.now });
+    const shown = makeEntries({ entries, notes }, { isShown: () => true, withExposure: false, onChange: reload.now });
     redraw(list, ...shown.map(({ element }) => element));
   }
   const reload = loadPanel("the comments", load, {

@@ -115,8 +115,8 @@ def test_an_override_wins_and_an_exposure_without_features_keeps_its_verdict(res
 
 
 def test_the_printed_log_warns_of_an_exposure_without_results(results, tmp_path):
-    for exposure_id in (None, 2026112000003, 2026112000099):
-        NightLog(results.engine).write(CAMERA, DAY_OBS, author="ana", now=NOW, exposure_id=exposure_id, text="Wind.")
+    for exposure_id, text in ((None, "Wind."), (2026112000003, "Dew."), (2026112000099, "Cloud.")):
+        NightLog(results.engine).write(CAMERA, DAY_OBS, author="ana", now=NOW, exposure_id=exposure_id, text=text)
     lines = run_night(tmp_path, "log").stdout.splitlines()
     assert ["(no results yet; check the number)" in line for line in lines] == [False, False, True]
 
