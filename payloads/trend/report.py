@@ -63,16 +63,18 @@ class PeriodChanges:
     def lines(self) -> list[str]:
         """The answer, and then a line for each change."""
         period = f"from {day_obs_to_date(self.first_day)} to {day_obs_to_date(self.last_day)}"
+        notes = []
         if faults := self.faults:
             answer = f"{self.camera} had {pluralize(faults, 'change')} {period}."
         elif self.n_days < MIN_DAYS:
-            answer = f"{self.camera} has calibration exposures of {pluralize(self.n_days, 'day')}; changes are found from {MIN_DAYS}."
+            answer = f"{self.camera} has too few calibration exposures to show changes {period}."
+            notes = [f"It has recent ones of {pluralize(self.n_days, 'day')}, and {MIN_DAYS} days are needed."]
         else:
             answer = f"No lasting change of {self.camera} was found {period}."
 
         outliers = (alarm for alarm in self.alarms if alarm.kind is Kind.OUTLIER)
         odd = {alarm.exposure for alarm in outliers if self.first_day <= alarm.onset_day <= self.last_day}
-        notes = [f"Single values were off in {pluralize(odd, 'exposure')}."] if odd else []
+        notes += [f"Single values were off in {pluralize(odd, 'exposure')}."] if odd else []
         return [answer, *(f"{number}. {self._describe(alarm)}" for number, alarm in enumerate(faults, 1)), *notes]
 
     def _describe(self, alarm: Alarm) -> str:

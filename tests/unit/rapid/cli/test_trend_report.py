@@ -12,6 +12,7 @@ from payloads.trend.change_points import find_changes
 from rapid.cli import app
 from rapid.definitions.camera.store import load_camera
 from rapid.stores.results.store import open_results
+from rapid.system.running_system import IMPORTED_CAMERAS_FILE
 from replay.simulated.trends import METRICS, list_channels, load_arrays
 
 DAYS = np.arange(13)
@@ -56,6 +57,7 @@ def test_each_fault_has_one_open_alarm_and_a_labelled_panel(tmp_path):
 
     alarms = json.loads("".join(rapid(tmp_path, "--alarms", "--all", "--json")))
     assert sorted(alarm["state"] for alarm in alarms) == ["open", "open", "related", "related"]
+    (tmp_path / IMPORTED_CAMERAS_FILE).touch()  # No display runs on such a folder, so no command looks for a Redis.
     for alarm in (alarm for alarm in alarms if alarm["state"] == "open"):
         rapid(tmp_path, "--acknowledge", alarm["id"], "--reason", "new board")
     assert rapid(tmp_path, "--alarms") == ["no alarm is open"]
@@ -63,8 +65,9 @@ def test_each_fault_has_one_open_alarm_and_a_labelled_panel(tmp_path):
 
 def test_a_report_of_too_few_days_does_not_say_that_nothing_has_changed(tmp_path):
     store_levels(tmp_path, 6)
-    answer, _ = rapid(tmp_path, *PERIOD, "--report", tmp_path / "month.pdf")
-    assert answer == "LSSTCam has calibration exposures of 6 days; changes are found from 10."
+    answer, note, _ = rapid(tmp_path, *PERIOD, "--report", tmp_path / "month.pdf")
+    assert answer == "LSSTCam has too few calibration exposures to show changes from 2026-08-01 to 2026-08-31."
+    assert note == "It has recent ones of 6 days, and 10 days are needed."
 
 
 @pytest.mark.parametrize(
