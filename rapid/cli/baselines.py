@@ -13,7 +13,7 @@ from rapid.cli.exposure_names import resolve_exposures
 from rapid.cli.options import AsJson, read_day
 from rapid.cli.output import print_json, print_result
 from rapid.cli.shared_options import CommandGroup
-from rapid.cli.stores import DataStores, whoami
+from rapid.cli.stores import DataStores, LiveStores, whoami
 from rapid.errors import NotFoundError
 from rapid.stores.results.learned_models import Learned, LearnedConfiguration
 from rapid.stores.results.observer_input import ForgettingStore
@@ -39,7 +39,7 @@ def show(
 
 @baselines_app.command("forget")
 def forget(
-    stores: DataStores,
+    stores: LiveStores,
     field: Annotated[str | None, typer.Option(help="Name of a target, or one exposure of the field.")] = None,
     night: Annotated[
         int | None, typer.Option(parser=read_day, metavar="DAY_OBS", help="An observing day, such as 20261120.")
@@ -64,6 +64,7 @@ def forget(
             entry = forget_field(field or "")
         except NotFoundError:  # A target's name comes first, because a file may be named after it.
             entry = forget_field(resolve_exposures([field or ""], stores)[0])
+    stores.notify("log_changed", what="baselines")
     if as_json:
         print_json(entry)
         return
@@ -73,7 +74,7 @@ def forget(
 
 @baselines_app.command("undo")
 def undo(
-    stores: DataStores,
+    stores: LiveStores,
     number: Annotated[int, typer.Argument(min=1, max=2**53, help="The id that `rapid baselines show` lists.")],
     as_json: AsJson = False,
 ) -> None:
@@ -82,6 +83,7 @@ def undo(
     Example: rapid baselines undo 1
     """
     entry = ForgettingStore(stores.results.engine).undo(stores.camera.name, number, by=whoami(), now=stores.now)
+    stores.notify("log_changed", what="baselines")
     print_result(
         entry, f"Restored {pluralize(entry.n_exposures, 'exposure')} of the {one_line(entry.subject)}.", as_json=as_json
     )

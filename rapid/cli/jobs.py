@@ -5,10 +5,10 @@ from typing import Annotated, Any
 
 import typer
 
-from rapid.cli.options import AsJson
-from rapid.cli.output import print_json, print_list
+from rapid.cli.options import AsJson, CameraName, DataFolderOption, RedisUrlOption
+from rapid.cli.output import print_json, print_list, print_note
 from rapid.cli.shared_options import CommandGroup
-from rapid.cli.stores import OpenJobQueue
+from rapid.cli.stores import OpenJobQueue, open_job_queue
 
 jobs_app = CommandGroup("List and retry failed jobs.")
 
@@ -59,16 +59,42 @@ def show(job_queue: OpenJobQueue, job_id: JobId) -> None:
 def retry(job_queue: OpenJobQueue, job_id: JobId) -> None:
     """Retry a failed job."""
     job_queue.retry_dead_letter(job_id)
+    _notify_displays(job_queue, "retry")
     print(f"{job_id} is queued again")
 
 
 @jobs_app.command("discard")
-def discard(job_queue: OpenJobQueue, job_id: JobId) -> None:
+def discard(
+    job_id: JobId, camera: CameraName = None, redis: RedisUrlOption = None, data: DataFolderOption = None
+) -> None:
     """Remove a failed, waiting or running job. For all CCDs, leave out the id's last number."""
-    if not (job_queue.discard_dead_letter(job_id) or _discard_open_jobs(job_queue, job_id)):
-        print(f"{job_id} is not a failed job, and does not wait or run")
-        raise typer.Exit(1)
+    from rapid.system.settings import make_settings
+
+    with open_job_queue(camera, redis, data) as job_queue:
+        if job_queue.discard_dead_letter(job_id):
+            _forget_stored_failure(make_settings(camera=camera, data=data).results, job_id)
+        elif not _discard_open_jobs(job_queue, job_id):
+            print(f"{job_id} is not a failed job, and does not wait or run")
+            raise typer.Exit(1)
+        _notify_displays(job_queue, "discard")
     print(f"{job_id} is discarded")
+
+
+def _notify_displays(job_queue: Any, action: str) -> None:
+    from rapid.job_queue.models import EventKind
+
+    job_queue.publish(EventKind.CLUSTER_CHANGED, data={"kind": action})
+
+
+def _forget_stored_failure(results_url: str, job_id: str) -> None:
+    from rapid.stores.results.location import is_missing_database
+    from rapid.stores.results.store import open_results
+
+    if is_missing_database(results_url):
+        print_note("the display still lists the failure, because the results store was not found; see --data")
+        return
+    with open_results(results_url) as results:
+        results.forget_failure(job_id)
 
 
 def _discard_open_jobs(job_queue: Any, job_id: str) -> int:

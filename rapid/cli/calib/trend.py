@@ -16,7 +16,7 @@ from rapid.base.text.plurals import pluralize
 from rapid.cli.options import AsJson
 from rapid.cli.output import print_json, print_result
 from rapid.cli.output_files import ForceOption, write_output
-from rapid.cli.stores import DataStores, whoami
+from rapid.cli.stores import LiveStores, whoami
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.identifier_parsing import find_detector
 from rapid.definitions.exposure.times import date_to_day_obs
@@ -98,7 +98,7 @@ def _format_histories(histories: "list[SeriesHistory]") -> list[str]:
 
 
 def trend(
-    stores: DataStores,
+    stores: LiveStores,
     metric: Annotated[str, typer.Argument(help="Name of the metric, e.g. mean_e; lists all by default.")] = "",
     detector: Annotated[str, typer.Option("--detector", "-d", help="Detector, by name or number: R22_S11 or 94.")] = "",
     amp: Annotated[str | None, typer.Option(help="Only this amplifier, e.g. C00.")] = None,
@@ -164,11 +164,13 @@ def trend(
         alarm = AlarmStore(engine).acknowledge(
             camera_definition.name, acknowledge, by=whoami(), reason=reason, now=datetime.now(UTC)
         )
+        stores.notify("log_changed", what="trends")
         print_result(alarm.document(), "\n".join(_format_alarms([alarm])), as_json=as_json)
         return
     if rebuild:
         n_results = trend_search.trends.rebuild(camera_definition.name, first_day=first_day, last_day=last_day)
         trend_search.run(camera_definition.name)
+        stores.notify("log_changed", what="trends")
         print_result(
             {"results": n_results}, f"The trends now contain {pluralize(n_results, 'result')}.", as_json=as_json
         )

@@ -27,6 +27,7 @@ from rapid.display.api.query_checks import check_detector
 from rapid.display.live.reader import EventReader
 from rapid.documents import NoExtraFieldsModel
 from rapid.errors import BadRequestError
+from rapid.job_queue.models import EventKind
 from rapid.stores.trends.alarms import MAX_REASON_LENGTH, AlarmStore
 from rapid.stores.trends.events import EventStore
 from rapid.stores.trends.sky import SkyTrendStore
@@ -249,6 +250,7 @@ def trend_routes(reader: EventReader) -> APIRouter:
         acknowledged_alarm = await asyncio.to_thread(
             alarm_store.acknowledge, camera.name, alarm_id, by=user.name, reason=request.reason, now=utc_now()
         )
+        await reader.announce(EventKind.LOG_CHANGED, "log", {"what": "trends"})
         return acknowledged_alarm.document()
 
     return router

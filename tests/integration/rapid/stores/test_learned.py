@@ -11,6 +11,7 @@ from rapid.errors import NotFoundError, RefusedError
 from rapid.stores.results import learned as learned_module
 from rapid.stores.results.learned import LearnedStore
 from rapid.stores.results.store import open_results
+from rapid.system.running_system import IMPORTED_CAMERAS_FILE
 from tests.support.features import make_features
 from tests.support.stored_features import M13, VEGA, store_features, store_two_nights
 
@@ -74,6 +75,7 @@ def test_the_commands_show_forget_and_undo(tmp_path):
     def run(*arguments):
         return CliRunner().invoke(app, ["baselines", *arguments, "--camera", "LATISS", "--data", str(tmp_path)])
 
+    (tmp_path / IMPORTED_CAMERAS_FILE).touch()  # No display runs on such a folder, so no command looks for a Redis.
     results = open_results(str(tmp_path / "results.sqlite"))
     assert "no baselines for LATISS" in run("show").output
     store_two_nights(results, "LATISS")

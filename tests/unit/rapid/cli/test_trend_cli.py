@@ -12,6 +12,7 @@ from rapid.definitions.camera.store import load_camera
 from rapid.errors import ConfigurationError, NotFoundError
 from rapid.stores.results.store import open_results
 from rapid.stores.trends.alarms import AcknowledgedAlreadyError, AlarmError
+from rapid.system.running_system import IMPORTED_CAMERAS_FILE
 from replay.simulated.trends import METRICS, list_channels, load_arrays, simulate
 from tests.support.records import make_result
 
@@ -40,6 +41,7 @@ def data(tmp_path_factory):
         )
     )
     results.close()
+    (folder / IMPORTED_CAMERAS_FILE).touch()  # No display runs on such a folder, so no command looks for a Redis.
     return folder
 
 

@@ -276,6 +276,7 @@ const live = startLive({
       if (message.exposures.some((one) => one.products)) refreshTrends();
     },
     exclusions: () => live.later(),
+    log: (message) => message.what === "trends" && refreshTrends(),
     calibs: () => {
       live.later();
       refreshTrends();
