@@ -35,9 +35,7 @@ def draw_stars(shape: tuple[int, int], rng: np.random.Generator) -> np.ndarray:
     return image
 
 
-def write_frames(
-    folder: Path, shape: tuple[int, int], n_frames: int, *, is_colour: bool = False, with_calibs: bool = False
-) -> list[Path]:
+def write_frames(folder: Path, shape: tuple[int, int], n_frames: int, *, with_calibs: bool = False) -> list[Path]:
     """Write frames of one field, and optionally biases, darks and flats before them. Return the paths of the former."""
     folder.mkdir(parents=True, exist_ok=True)
     rng = np.random.default_rng(1)
@@ -45,9 +43,6 @@ def write_frames(
     paths: list[Path] = []
     for kind, (exposure_time_s, level) in (series | {"LIGHT": (60.0, SKY_ADU)}).items():
         signal = level + (draw_stars(shape, rng) if kind == "LIGHT" else np.zeros(shape, np.float32))
-        if is_colour and kind in {"FLAT", "LIGHT"}:
-            signal[::2, ::2] *= 0.7
-            signal[1::2, 1::2] *= 0.5
         noise, distinct = np.sqrt(signal + READ_NOISE_ADU**2), []
         for index in range(n_frames if kind == "LIGHT" else N_CALIBRATION_FRAMES):
             if index < N_DISTINCT_FRAMES:
@@ -59,7 +54,7 @@ def write_frames(
                 "INSTRUME": "Ordinary", "IMAGETYP": kind, "EXPTIME": exposure_time_s, "FILTER": "L", "EGAIN": 1.0,
                 "DATE-OBS": f"{BEGIN + timedelta(seconds=65 * len(paths)):%Y-%m-%dT%H:%M:%S}", "XPIXSZ": 3.76,
                 "FOCALLEN": 800.0, "RA": 60.0, "DEC": 30.0, "SITELAT": 35.0, "SITELONG": -70.0, "CCD-TEMP": -10.0,
-            } | ({"BAYERPAT": "RGGB"} if is_colour else {})  # fmt: skip
+            }  # fmt: skip
             paths.append(folder / f"{kind.lower()}_{index:04d}.fits")
             head = header((key, value, "") for key, value in cards.items())
             paths[-1].write_bytes(head + pixels.tobytes() + bytes(-pixels.nbytes % BLOCK_BYTES))

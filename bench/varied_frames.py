@@ -1,4 +1,4 @@
-"""Write dithered frames of one field that end now: plain or compressed, sparse or crowded, and with or without a nebula."""
+"""Write dithered frames of one field that end now: plain, compressed or in colour, sparse, crowded or with a nebula."""
 
 import gzip
 import io
@@ -16,6 +16,8 @@ FWHM_PX, DITHER_PX, CADENCE_S = 3.6, 24, 25
 LEVELS_ADU = {"BIAS": 0.0, "DARK": 3.0, "FLAT": 20_000.0, "LIGHT": 700.0}
 STARS_PER_MPX = {"crowded": 6000, "small": 400}
 """The density of stars in the kinds of field that do not have 150."""
+COLOUR_TRANSMISSIONS = np.array([[0.7, 1.0], [1.0, 0.5]], np.float32)
+"""The fraction of the light that each pixel of a Bayer pattern gets, in the kind ``colour``."""
 
 
 def draw_field(shape: tuple[int, int], kind: str, rng: np.random.Generator) -> np.ndarray:
@@ -75,12 +77,14 @@ def write_frames(
     for index, name in enumerate(types):
         y, x = rng.integers(0, DITHER_PX, 2)
         light = np.float32(LEVELS_ADU[name]) + (field[y : y + shape[0], x : x + shape[1]] if name == "LIGHT" else 0)
+        if kind == "colour" and name in {"FLAT", "LIGHT"}:
+            light = light * COLOUR_TRANSMISSIONS[np.ix_(np.arange(shape[0]) % 2, np.arange(shape[1]) % 2)]
         counts = 500 + light + np.sqrt(light + 25) * noise[rng.integers(2**20) :][: shape[0] * shape[1]].reshape(shape)
         begin = now - timedelta(seconds=CADENCE_S * (len(types) - index))
         cards = {
             "INSTRUME": "Varied", "IMAGETYP": name, "EXPTIME": {"BIAS": 0.0, "FLAT": 2.0}.get(name, 20.0), "FILTER": "L",
             "EGAIN": 1.0, "XPIXSZ": 3.76, "FOCALLEN": 800.0, "OBJECT": "Field", "DATE-OBS": f"{begin:%Y-%m-%dT%H:%M:%S}",
             "SITELAT": 35.0, "SITELONG": longitude_deg, "RA": 120.0, "DEC": 80.0, "CCD-TEMP": -10.0,
-        }  # fmt: skip
+        } | ({"BAYERPAT": "RGGB"} if kind == "colour" else {})  # fmt: skip
         save(folder / f"frame_{index:04d}", np.rint(counts).clip(0, 65535).astype(np.uint16), cards, kind)
     return sorted(folder.iterdir())
