@@ -15,6 +15,7 @@ from numpy.typing import NDArray
 
 from payloads import quantiles
 from payloads.calib_pixels import VARIANCE_BLOCK_PX, BlockPixels, CalibPixels
+from payloads.scratch_arrays import empty_scratch_array
 
 MAX_ROUNDING_VARIANCE = 0.015
 """Maximum variance of the rounding as a fraction of the calib's own variance.
@@ -116,7 +117,7 @@ def pack_calib(
     elif block_variances is not None and (scaling := choose_scaling(low, high, block_variances)):
         pixels = _quantise(image, *scaling, np.dtype(">i2"))
     return PackedCalib(
-        pixels or CalibPixels(image.astype(">f4")),
+        pixels or _copy_exactly(image),
         None if block_variances is None else BlockPixels(block_variances, plane_shape=image.shape),
         missing_bits=missing_bits,
     )
@@ -146,8 +147,14 @@ def choose_scaling(
     return (step, step * round(middle / step)) if is_fine_enough and step <= 1 else None
 
 
+def _copy_exactly(image: NDArray[np.float32]) -> CalibPixels:
+    floats = empty_scratch_array(image.shape, ">f4")
+    floats[:] = image
+    return CalibPixels(floats)
+
+
 def _quantise(image: NDArray[np.float32], step: float, offset: float, dtype: np.dtype[Any]) -> CalibPixels:
-    integers = np.empty(image.shape, dtype=dtype)
+    integers = empty_scratch_array(image.shape, dtype)
     for first in range(0, len(image), STRIP_ROWS):
         strip = image[first : first + STRIP_ROWS] * np.float32(1 / step)
         np.rint(strip, out=strip)

@@ -173,7 +173,9 @@ def _remove_colours(frame: Frame, residual: NDArray[np.float32] | None) -> NDArr
     if calib is None:
         return residual
     level = np.float32(np.nanmedian(residual[::ROW_STEP]))
-    return np.asarray(level + (residual - level) * np.sqrt(np.maximum(calib.pixels[:, :], 0)), dtype=np.float32)
+    for y, row in enumerate(residual):  # Whole planes for the intermediate results would double the worker's memory.
+        row[:] = level + (row - level) * np.sqrt(np.maximum(calib.pixels[y], 0))
+    return residual
 
 
 def _readout_corner(amp: Amp) -> tuple[int, int, int, int]:

@@ -9,6 +9,7 @@ from numpy.typing import NDArray
 from payloads.gaussian import MAD_TO_SIGMA
 from payloads.indices import round_to_index
 from payloads.quantiles import median
+from payloads.scratch_arrays import empty_scratch_array
 
 N_CELLS = 16
 """Number of cells along each axis of a dark, in which its level is measured."""
@@ -91,7 +92,7 @@ def count_stars(flat: NDArray[np.float32], *, is_colour: bool) -> int:
     if is_colour:
         height, width = (side // 2 for side in flat.shape)
         flat = flat[: 2 * height, : 2 * width].reshape(height, 2, width, 2).mean(axis=(1, 3))
-    smooth = cv2.medianBlur(np.ascontiguousarray(flat), 3)
+    smooth = cv2.medianBlur(np.ascontiguousarray(flat), 3, empty_scratch_array(flat.shape, np.float32))
     noise = MAD_TO_SIGMA * float(np.median(np.abs(smooth[::16, 4:] - smooth[::16, :-4]))) / np.sqrt(2.0)
     contrast = max(MIN_STAR_CONTRAST, MIN_STAR_SIGMA * noise)
     centres = np.concatenate([_find_peaks(smooth, top, contrast) for top in range(0, len(smooth), N_BAND_ROWS)])

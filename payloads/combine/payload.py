@@ -35,6 +35,7 @@ from payloads.mask import BAD, NO_DATA
 from payloads.measured import as_finite_float, get_number
 from payloads.plugin import EXCLUDED, CalibPlane, Calibs, Frame
 from payloads.quantiles import median, median_or_none
+from payloads.scratch_arrays import empty_scratch_array
 from rapid.base.text.plurals import pluralize
 from rapid.definitions.calib_kinds import calib_kind
 from rapid.definitions.exposure.calib_conditions import CalibConditions
@@ -207,7 +208,7 @@ class _BuildBase:
             raise refuse_input(exposure.info, "has a different image size")
         is_colour = exposure.has_colour_filters
         if is_colour:
-            sample = grey_sample(np.where((mask & INVALID_PIXEL_PLANES) == 0, image, np.float32(np.nan)))
+            sample = grey_sample(image, mask, INVALID_PIXEL_PLANES)
         else:
             sample = image[::16][(mask[::16] & INVALID_PIXEL_PLANES) == 0]
         statistics = clipped_statistics(sample)
@@ -233,7 +234,8 @@ class _BuildBase:
         inputs.scales.append(scale)
         inputs.noise.append(np.sqrt(noise**2 + np.maximum(levels, 0.0)) / scale)
         if inputs.always_bad is None:
-            inputs.always_bad = np.ones(image.shape, dtype=np.bool_)
+            inputs.always_bad = empty_scratch_array(image.shape, np.bool_)
+            inputs.always_bad.fill(True)
         prepare_input(image, mask, np.float32(scale), inputs.always_bad.view(np.uint8))
         inputs.signatures.append(InputSignature.of(image, expected_noise=median(inputs.noise[-1])))
         stack.append(image)

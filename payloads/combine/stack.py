@@ -21,6 +21,7 @@ from numpy.typing import NDArray
 
 from payloads.combine.kernels import combine_clipped
 from payloads.isr.inputs import AmpLayout
+from payloads.scratch_arrays import empty_scratch_array
 from rapid.base.runtime.scratch import find_scratch_folder
 
 STRIP_ROWS = 16
@@ -142,7 +143,7 @@ class ImageStack:
         """
         height, width = self.shape
         mean, variance = out or np.empty((2, height, width), dtype=np.float32)
-        counts = np.empty(self.shape, dtype=np.int16)
+        counts = empty_scratch_array(self.shape, np.int16)
         strip_counts = np.empty((STRIP_ROWS, width), dtype=np.int32)
         strip: NDArray[np.float32] | None = None
         strip_noise = np.zeros((STRIP_ROWS, width), dtype=np.float32)

@@ -14,6 +14,7 @@ from numpy.typing import NDArray
 
 from payloads.kernel import kernel
 from payloads.plugin import Frame
+from payloads.scratch_arrays import empty_scratch_array
 
 COLOUR_STEP = "colours"
 """The name of this correction in `payloads.plugin.Frame.applied`."""
@@ -23,10 +24,13 @@ MIN_MARGIN_PX = 10
 """Width from which an area of zeros is a margin, and not a sky that was cut off at zero."""
 
 
-def grey_sample(image: NDArray[np.float32]) -> NDArray[np.float32]:
+def grey_sample(
+    image: NDArray[np.float32], mask: NDArray[np.int32] | None = None, invalid_planes: int = 0
+) -> NDArray[np.float32]:
     """Return a sample for statistics: the means of the 2x2 Bayer blocks that start in every 16th row.
 
-    Sigma clipping of the original pixels would reject whole colours.
+    Sigma clipping of the original pixels would reject whole colours. A block is NaN if the mask of one of its
+    pixels has any of ``invalid_planes``.
 
     Examples
     --------
@@ -34,8 +38,11 @@ def grey_sample(image: NDArray[np.float32]) -> NDArray[np.float32]:
     [3.0, 3.0]
     """
     height, width = (side // 2 * 2 for side in image.shape)
-    colour_planes = [image[row:height:16, column:width:2] for row in (0, 1) for column in (0, 1)]
-    return np.asarray(np.mean(colour_planes, axis=0, dtype=np.float32).ravel())
+    colours = [np.s_[row:height:16, column:width:2] for row in (0, 1) for column in (0, 1)]
+    means = np.asarray(np.mean([image[colour] for colour in colours], axis=0, dtype=np.float32))
+    if mask is not None:
+        means[np.any([mask[colour] & invalid_planes for colour in colours], axis=0)] = np.nan
+    return means.ravel()
 
 
 @kernel(allocates=False)
@@ -122,12 +129,15 @@ def with_sky_colour(frame: Frame) -> Frame:
 
 def make_grey(image: NDArray[np.float32]) -> NDArray[np.float32]:
     """Return a copy of an image in which all colours have their mean level, and keep their noise. NaN stays as it is."""
-    is_finite = np.isfinite(image)
-    grey = np.where(is_finite, image, np.float32(0))
-    if not is_finite.all():
+    is_blank = np.isfinite(image, out=empty_scratch_array(image.shape, np.bool_))
+    np.logical_not(is_blank, out=is_blank)
+    grey: NDArray[np.float32] = empty_scratch_array(image.shape, np.float32)
+    grey[:] = image
+    if is_blank.any():
+        grey[is_blank] = 0.0
         for row, column in np.ndindex(2, 2):
-            plane, is_valid = grey[row::2, column::2], is_finite[row::2, column::2]
-            plane[~is_valid] = plane.sum(dtype=np.float64) / max(np.count_nonzero(is_valid), 1)
+            plane, is_missing = grey[row::2, column::2], is_blank[row::2, column::2]
+            plane[is_missing] = plane.sum(dtype=np.float64) / max(plane.size - np.count_nonzero(is_missing), 1)
     equalise_colour_levels(grey)
-    np.copyto(grey, image, where=~is_finite)
+    np.copyto(grey, image, where=is_blank)
     return grey

@@ -16,6 +16,8 @@ from payloads.quality.saturation import select_unsaturated
 from payloads.quality.sky import SkyBackground, Sources
 from payloads.quantiles import medians, robust_scatter
 
+STRIP_ROWS = 32
+"""Number of rows that are balanced at a time. It is even, so that each strip begins with the same colour."""
 N_STARS = 200
 """Number of brightest unsaturated sources whose colours are measured."""
 MIN_STARS = 3
@@ -62,8 +64,11 @@ def balance_colours(
     """Return a copy of an image in which the typical source is equally bright in all colours."""
     background = np.asarray(cv2.resize(sky.level_map, image.shape[::-1]), dtype=np.float32)
     shares = measure_colour_shares(image, background, select_unsaturated(sources, mask, N_STARS))
-    balanced = image - background
-    for (row, column), share in np.ndenumerate(shares):
-        balanced[row::2, column::2] /= np.float32(share)
-    balanced += background
+    balanced = background  # The starlight is added to it in strips, which saves the memory of a plane.
+    for first in range(0, len(image), STRIP_ROWS):
+        rows = slice(first, first + STRIP_ROWS)
+        starlight = image[rows] - background[rows]
+        for (row, column), share in np.ndenumerate(shares):
+            starlight[row::2, column::2] /= np.float32(share)
+        balanced[rows] += starlight
     return balanced

@@ -64,7 +64,13 @@ def keep_measured_plane(structure: FitsStructure) -> bytes:
     CorruptRawError
         Raised if an image is damaged or too large.
     """
-    file = io.BytesIO()
+    # The buffer has its size from the start, because malloc may copy one that grows, and keep the old memory.
+    dropped_bytes = sum(
+        hdu.data_length - hdu.data_length // hdu.n_planes for hdu in structure.hdus if hdu.is_image and hdu.n_planes > 1
+    )
+    file = io.BytesIO(
+        bytes(structure.hdus[-1].end_offset - dropped_bytes + (2 * len(structure.hdus) + 1) * BLOCK_BYTES)
+    )
     plane_by_length: dict[int, int] = {}  # All amplifiers must show the same moment.
     for hdu, start in zip(structure.hdus, (0, *(hdu.end_offset for hdu in structure.hdus)), strict=False):
         if hdu.is_image and hdu.n_planes > 1:
@@ -75,6 +81,7 @@ def keep_measured_plane(structure: FitsStructure) -> bytes:
             file.writelines(iter_chunks(structure.data, start, hdu.data_offset + hdu.data_length))
         file.write(bytes(-file.tell() % BLOCK_BYTES))
     file.write(bytes(BLOCK_BYTES))  # The Rice decoder reads a little beyond the data, and would copy a shorter file.
+    file.truncate()
     return file.getvalue()
 
 

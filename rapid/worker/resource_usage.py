@@ -1,6 +1,7 @@
 """Measure the time, the memory and the I/O of this process."""
 
 import contextlib
+import ctypes
 import resource
 import sys
 import time
@@ -54,3 +55,9 @@ def read_memory_mb() -> dict[str, float]:
             if name in sizes_mb:
                 sizes_mb[name] = float(value.split()[0]) / 1024.0
     return {"max_rss_mb": round(sizes_mb["VmHWM"], 1), "anon_mb": round(sizes_mb["RssAnon"], 1)}
+
+
+def release_freed_memory() -> None:
+    """Give the system the freed memory that malloc keeps for later. Only the GNU C library can be asked to."""
+    if trim := getattr(ctypes.CDLL(None), "malloc_trim", None):
+        trim(0)

@@ -22,7 +22,7 @@ from rapid.definitions.camera.models import Camera
 from rapid.definitions.camera.readout_modes import camera_in_mode
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.exposure.byte_ranges import Content, compute_checksum
-from rapid.definitions.exposure.compressed_files import open_content
+from rapid.definitions.exposure.compressed_files import MAX_HELD_BYTES, open_content
 from rapid.definitions.exposure.detector_files import extract_file_name
 from rapid.definitions.exposure.fits_header import scan
 from rapid.definitions.exposure.formats import FitsFormat, choose_format
@@ -35,7 +35,7 @@ from rapid.errors import MisnamedRawError, NotFoundError
 from rapid.stores.results.models import DetectorResult, Provenance
 from rapid.worker.raw_errors import RawRemovedError
 from rapid.worker.registry import make_payloads, resolved_hash
-from rapid.worker.resource_usage import ResourceUsage, read_memory_mb, reset_peak_memory
+from rapid.worker.resource_usage import ResourceUsage, read_memory_mb, release_freed_memory, reset_peak_memory
 
 MAX_CONFIGURATIONS = 2
 """Number of configurations of a pipeline whose payloads are kept: the usual one, and one from a user's request."""
@@ -130,6 +130,8 @@ def make_frame(
     if detector is None:
         raise NotFoundError("detector", info.detector, camera.name)
     if is_fits and not (isinstance(content, bytes) and all(image.n_planes == 1 for image in raw_file.images)):
+        if len(content) > MAX_HELD_BYTES:
+            release_freed_memory()  # A large plane gets new memory, which would add to what malloc has kept.
         data = keep_measured_plane(scan(content))
     else:
         data = raw_file.data if isinstance(raw_file.data, bytes) else bytes(content[:])
