@@ -5,13 +5,18 @@ is treated as a compressed FITS file.
 """
 
 import bz2
+import hashlib
 import io
 import lzma
+import os
+import tempfile
 import zlib
 from collections.abc import Callable, Iterator
-from typing import Any
+from functools import lru_cache
+from typing import IO, Any
 
-from rapid.definitions.exposure.byte_ranges import ByteRanges, Content
+from rapid.base.runtime.scratch import find_scratch_folder
+from rapid.definitions.exposure.byte_ranges import ByteRanges, Content, FileRanges
 from rapid.errors import CorruptRawError, TruncatedRawError
 
 XISF_SIGNATURE = b"XISF0100"
@@ -31,6 +36,8 @@ MAX_XZ_MEMORY = 80 << 20
 """Maximum memory for xz. A file declares how much it needs, up to 4 GiB; ``xz -9`` needs 65 MiB."""
 CACHED_END_BYTES = 32 * 1024
 """Number of bytes that are cached from each end of the content, so that reading them needs no second pass."""
+N_REMEMBERED_SIZES = 4096
+"""Number of compressed files whose sizes a process remembers."""
 
 
 class _Gunzip:
@@ -90,6 +97,12 @@ def is_compressed(data: Any) -> bool:
     return bytes(data[:8]).startswith((*_DECOMPRESSORS, XISF_SIGNATURE))
 
 
+def _describe_failure(error: Exception) -> str:
+    if isinstance(error, lzma.LZMAError) and "Memory usage limit" in str(error):  # This has no class of its own.
+        return f"its xz compression needs more than the limit of {MAX_XZ_MEMORY >> 20} MiB of memory; use xz -9 or less"
+    return f"damaged compressed file: {error}"
+
+
 def decompress_chunks(read: Callable[[int, int], bytes]) -> Iterator[bytes]:
     """Yield the content of a file that gzip, bzip2 or xz has compressed, in order.
 
@@ -119,7 +132,7 @@ def decompress_chunks(read: Callable[[int, int], bytes]) -> Iterator[bytes]:
             try:
                 chunk = decompressor.decompress(compressed_bytes, max_bytes)
             except (zlib.error, lzma.LZMAError, OSError) as error:
-                raise CorruptRawError(f"damaged compressed file: {error}") from error
+                raise CorruptRawError(_describe_failure(error)) from error
             if needs_input and not compressed_bytes and not chunk and not decompressor.eof:
                 raise TruncatedRawError("the compressed file ends too early", got_bytes=position)
             n_decompressed_bytes += len(chunk)
@@ -130,10 +143,22 @@ def decompress_chunks(read: Callable[[int, int], bytes]) -> Iterator[bytes]:
         position -= len(decompressor.unused_data)
 
 
+def open_scratch_file() -> IO[bytes]:
+    """Return a file without a name, for a content that is too large for memory."""
+    return tempfile.TemporaryFile(prefix="rapid-expanded-", dir=find_scratch_folder())
+
+
+def keep_scratch_file(file: IO[bytes]) -> FileRanges:
+    """Return what has been written to a scratch file, which may then be closed."""
+    file.flush()
+    return FileRanges(os.fdopen(os.dup(file.fileno()), "rb"))
+
+
 def open_content(data: Content, *, max_held_bytes: int = MAX_HELD_BYTES) -> Content:
     """Return the content of a compressed file, or other data unchanged. `decompress_chunks` lists the errors.
 
-    XISF is converted on demand, and so is any other content of more than ``max_held_bytes``.
+    XISF is converted on demand. Any other content of more than ``max_held_bytes`` goes to a scratch file, because
+    bzip2 and xz are too slow to be decompressed again for each reading.
     """
     if not is_compressed(data):
         return data
@@ -142,17 +167,16 @@ def open_content(data: Content, *, max_held_bytes: int = MAX_HELD_BYTES) -> Cont
 
         return XisfAsFits(data, max_bytes=MAX_DECOMPRESSED_BYTES)
 
-    def read(offset: int, length: int) -> bytes:
-        return bytes(data[offset : offset + length])
-
-    with io.BytesIO() as content:
-        for chunk in decompress_chunks(read):
-            if content.tell() + len(chunk) > max_held_bytes:
-                break
-            content.write(chunk)
-        else:
-            return content.getvalue()
-    return DecompressedRanges(read)
+    chunks = decompress_chunks(lambda offset, length: bytes(data[offset : offset + length]))
+    with io.BytesIO() as held:
+        for chunk in chunks:
+            held.write(chunk)
+            if held.tell() > max_held_bytes:
+                with open_scratch_file() as file:
+                    file.write(held.getvalue())
+                    file.writelines(chunks)
+                    return keep_scratch_file(file)
+        return held.getvalue()
 
 
 def decompress_if_needed(data: Any) -> Any:
@@ -168,6 +192,32 @@ def decompress_beginning(data: Content) -> bytes:
 def read_gzip_size(data: Content) -> int | None:
     """Return the size that the end of a gzip file states; None for other data. It is arbitrary if the file was cut short."""
     return int.from_bytes(data[-4:], "little") if data[: len(GZIP_MAGIC)] == GZIP_MAGIC else None
+
+
+@lru_cache(maxsize=N_REMEMBERED_SIZES)
+def _get_remembered_sizes(_length: int, _digest_of_ends: bytes) -> list[int]:
+    """Return the list that has the size of a file's content, once that is known."""
+    return []
+
+
+def open_decompressed_ranges(data: Content, *, size: int | None) -> "DecompressedRanges":
+    """Return the content of a compressed file. Without its ``size``, a large one is measured only the first time.
+
+    Several steps read a file's header, and bzip2 and xz are slow. A file is recognised by its length and
+    its ends, which have a checksum.
+    """
+
+    def read(offset: int, length: int) -> bytes:
+        return bytes(data[offset : offset + length])
+
+    if size is not None:
+        return DecompressedRanges(read, size=size)
+    ends = read(0, CACHED_END_BYTES) + bytes(data[-CACHED_END_BYTES:])
+    sizes = _get_remembered_sizes(len(data), hashlib.blake2b(ends).digest())
+    content = DecompressedRanges(read, size=sizes[0] if sizes else None)
+    if content.size > MAX_HELD_BYTES:
+        sizes[:] = [content.size]
+    return content
 
 
 class DecompressedRanges(ByteRanges):

@@ -18,11 +18,11 @@ from rapid.definitions.exposure.byte_ranges import Content
 from rapid.definitions.exposure.card_parsing import check_image_size, is_end, parse_card, parse_cards
 from rapid.definitions.exposure.compressed_files import (
     MAX_DECOMPRESSED_BYTES,
-    DecompressedRanges,
     decompress_beginning,
     decompress_if_needed,
     find_unsupported_program,
     open_content,
+    open_decompressed_ranges,
     read_gzip_size,
 )
 from rapid.errors import CorruptRawError, EmptyRawError, NotFitsError, TruncatedRawError
@@ -219,11 +219,12 @@ def open_ranges(file: Content) -> Content:
     """
     beginning = decompress_beginning(file)
     check_first_image(beginning, max_bytes=MAX_DECOMPRESSED_BYTES)
+    if not beginning:
+        return open_content(file)
+    size = None
     with contextlib.suppress(TruncatedRawError, CorruptRawError):  # The scan of the whole file reports that.
         size = (find_first_extension(beginning) or _read_hdu(beginning, 0, 0)).end_offset
-        if size == read_gzip_size(file):
-            return DecompressedRanges(lambda offset, length: bytes(file[offset : offset + length]), size=size)
-    return open_content(file, max_held_bytes=0)
+    return open_decompressed_ranges(file, size=size if size == read_gzip_size(file) else None)
 
 
 def find_last_extension(tail: bytes) -> Hdu | None:

@@ -4,10 +4,10 @@ Source: the XISF 1.0 specification, section 10, https://pixinsight.com/doc/docs/
 """
 
 import base64
+import ctypes
 import importlib
 import io
-import os
-import tempfile
+import mmap
 import zlib
 from collections.abc import Callable, Iterator, Sequence
 from functools import cache, partial
@@ -22,12 +22,11 @@ from rapid.definitions.exposure.byte_ranges import (
     ByteRanges,
     Content,
     ContentFile,
-    FileRanges,
     PartOfContent,
     compute_checksum,
     iter_chunks,
 )
-from rapid.definitions.exposure.compressed_files import MAX_HELD_BYTES
+from rapid.definitions.exposure.compressed_files import MAX_HELD_BYTES, keep_scratch_file, open_scratch_file
 from rapid.errors import CorruptRawError, NotFitsError, RapidError, TruncatedRawError
 
 MAX_SUBBLOCKS = 4096
@@ -35,6 +34,9 @@ MAX_SUBBLOCKS = 4096
 
 MAX_ITEM_BYTES = 64
 """Maximum size of the items of a shuffled block. A sample has at most 8 bytes."""
+
+MAX_LZ4_BYTES = (1 << 31) - 1
+"""The largest size that the library of LZ4 can be told."""
 
 _HASH_BY_NAME = {"sha1": "sha1", "sha256": "sha256", "sha512": "sha512", "sha3256": "sha3_256", "sha3512": "sha3_512"}
 """The algorithms of checksums, by their names without a hyphen."""
@@ -125,14 +127,13 @@ def _decompress(data: Content, compression: str, subblocks: str, max_bytes: int)
 
 def _decompress_parts(data: Content, codec: str, sizes: Sequence[tuple[int, ...]]) -> Content:
     size = sum(part_size for _, part_size in sizes)
-    with io.BytesIO() if size <= MAX_HELD_BYTES else tempfile.TemporaryFile(prefix="rapid-xisf-") as file:
+    with io.BytesIO() if size <= MAX_HELD_BYTES else open_scratch_file() as file:
         position = 0
         for stored_size, part_size in sizes:
             stored = PartOfContent(data, position, max(min(stored_size, len(data) - position), 0))
             _write_part(file, stored, codec, part_size)
             position += stored_size
-        file.flush()
-        return file.getvalue() if isinstance(file, io.BytesIO) else FileRanges(os.fdopen(os.dup(file.fileno()), "rb"))
+        return file.getvalue() if isinstance(file, io.BytesIO) else keep_scratch_file(file)
 
 
 def _write_part(file: IO[bytes], stored: Content, codec: str, size: int) -> None:
@@ -208,7 +209,32 @@ def _decompress_zlib(data: Content, _size: int) -> Iterator[bytes]:
 
 
 def _decompress_lz4(data: Content, size: int) -> Iterator[bytes]:
-    yield _import_codec("lz4.block").decompress(data[:], uncompressed_size=size)  # This format has no parts.
+    """Decompress a block of LZ4, which cannot be done in parts. A large one is expanded within a mapped scratch file.
+
+    The package's own function would need memory for the block and for two copies of its content. It is used only if
+    the block is small, or if the package does not export the function of its C library.
+    """
+    decompress = _import_codec("lz4.block").decompress
+    in_place = getattr(ctypes.CDLL(decompress.__self__.__file__), "LZ4_decompress_safe", None)
+    if in_place is None or size <= MAX_HELD_BYTES:
+        yield decompress(data[:], uncompressed_size=size)
+        return
+    if max(len(data), size) > MAX_LZ4_BYTES:
+        raise ValueError(f"a block of LZ4 has at most {MAX_LZ4_BYTES:,} bytes")
+
+    in_place.argtypes = ctypes.c_void_p, ctypes.c_void_p, ctypes.c_int, ctypes.c_int
+    with open_scratch_file() as file:
+        file.writelines(iter_chunks(data))
+        # The space is taken now, because a full disk would kill a process that writes to a mapping.
+        file.writelines(bytes(min(CHUNK_BYTES, size - start)) for start in range(0, size, CHUNK_BYTES))
+        file.flush()
+        with mmap.mmap(file.fileno(), len(data) + size) as mapping:
+            address = ctypes.addressof(ctypes.c_char.from_buffer(mapping))
+            n_bytes = in_place(address, address + len(data), len(data), size)
+        if n_bytes < 0:
+            raise ValueError("the block of LZ4 is not valid")
+        content = keep_scratch_file(file)
+    yield from map(bytes, iter_chunks(content, len(data), len(data) + n_bytes))
 
 
 def _decompress_zstd(data: Content, _size: int) -> Iterator[bytes]:

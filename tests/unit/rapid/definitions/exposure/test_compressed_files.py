@@ -9,7 +9,9 @@ import numpy as np
 import pytest
 
 from rapid.definitions.exposure import compressed_files
-from rapid.definitions.exposure.compressed_files import DecompressedRanges, decompress_if_needed
+from rapid.definitions.exposure.byte_ranges import ByteRanges
+from rapid.definitions.exposure.compressed_files import DecompressedRanges, decompress_if_needed, open_content
+from rapid.errors import CorruptRawError
 
 CONTENT = np.random.default_rng(5).integers(0, 50, 300_000, np.uint8).tobytes()
 COMPRESSORS = {"gzip": gzip.compress, "bzip2": bz2.compress, "xz": lzma.compress}
@@ -49,3 +51,25 @@ def test_a_file_with_a_large_content_needs_little_memory(compress):
         tracemalloc.stop()
     assert ranges.size == 60_000_000
     assert peak < 30_000_000  # a few pieces of 4 MiB
+
+
+def test_a_large_content_is_decompressed_once_in_whatever_order_it_is_read(compress):
+    data = compress(CONTENT)
+
+    class Counted(ByteRanges):
+        size, n_read_bytes = len(data), 0
+
+        def fetch(self, offset: int, length: int) -> bytes:
+            self.n_read_bytes += length
+            return data[offset : offset + length]
+
+    content = open_content(file := Counted(), max_held_bytes=100_000)
+    assert not isinstance(content, bytes)
+    assert (content[200_000:], content[:200_000]) == (CONTENT[200_000:], CONTENT[:200_000])
+    assert file.n_read_bytes < 1.1 * len(data)
+
+
+def test_an_xz_file_that_needs_too_much_memory_is_refused_with_the_limit(monkeypatch):
+    monkeypatch.setattr(compressed_files, "MAX_XZ_MEMORY", 2 << 20)
+    with pytest.raises(CorruptRawError, match=r"^its xz compression needs more than the limit of 2 MiB"):
+        decompress_if_needed(lzma.compress(CONTENT))

@@ -1,8 +1,10 @@
 """An XISF file gives the pixels and keywords that its specification says, or is refused with the reason."""
 
 import io
+import tracemalloc
 import zlib
 
+import lz4.block
 import numpy as np
 import pytest
 from astropy.io import fits
@@ -47,6 +49,33 @@ def test_the_compressed_files_of_another_program_are_read(tmp_path, codec, shuff
     _, used_codec = XISF.write(str(tmp_path / "light.xisf"), pixels[..., None], codec=codec, shuffle=shuffle)
     assert used_codec.startswith(codec)
     np.testing.assert_array_equal(convert((tmp_path / "light.xisf").read_bytes())[0], pixels)
+
+
+def test_a_large_block_of_lz4_is_not_expanded_in_memory(monkeypatch):
+    monkeypatch.setattr("rapid.definitions.exposure.xisf_blocks.MAX_HELD_BYTES", 0)
+    pixels = np.tile(PIXELS, (200, 200))
+    packed = lz4.block.compress(pixels.tobytes(), store_size=False)
+    content = make_xisf(packed, geometry="6000:4000:1", compression=f"lz4:{pixels.nbytes}")
+    tracemalloc.start()
+    try:
+        converted = XisfAsFits(content, max_bytes=1 << 30)
+        converted[2880:5760]
+        peak_bytes = tracemalloc.get_traced_memory()[1]
+    finally:
+        tracemalloc.stop()
+    assert peak_bytes < pixels.nbytes / 4
+    np.testing.assert_array_equal(fits.getdata(io.BytesIO(converted[:])), pixels)
+
+
+@pytest.mark.parametrize(
+    "packed",
+    [b"\xff" * 100, lz4.block.compress(DATA[:-2], store_size=False), lz4.block.compress(DATA * 2, store_size=False)],
+    ids=["garbage", "too short", "too long"],
+)
+def test_a_large_damaged_block_of_lz4_is_refused(monkeypatch, packed):
+    monkeypatch.setattr("rapid.definitions.exposure.xisf_blocks.MAX_HELD_BYTES", 0)
+    with pytest.raises(CorruptRawError, match="damaged XISF file"):
+        convert(make_xisf(packed, compression=f"lz4:{len(DATA)}"))
 
 
 def test_properties_fill_in_for_keywords_in_the_units_of_fits():

@@ -11,6 +11,7 @@ from xisf import XISF
 
 from rapid.cli.camera.new import infer_camera, scan_headers
 from rapid.definitions.exposure import compressed_files, xisf_blocks
+from rapid.definitions.exposure.fits_header import open_ranges, scan
 from rapid.errors import CorruptRawError, TruncatedRawError
 from rapid.outside.arrival.decide import FileKind
 from rapid.outside.arrival.inspect_file import inspect_file
@@ -107,3 +108,16 @@ def test_a_cut_gzip_file_is_refused_at_once_and_a_damaged_one_with_its_pixels(tm
 
     path.write_bytes(content[:-8] + bytes(4) + content[-4:])
     assert isinstance(inspect_file(str(path), kind=FileKind.RAW, camera=camera).problem, CorruptRawError)
+
+
+def test_the_size_of_a_large_file_is_measured_once_for_all_readers_of_its_header(
+    tmp_path, camera, count_passes, monkeypatch
+):
+    monkeypatch.setattr(compressed_files, "MAX_HELD_BYTES", 1000)
+    plain = write(tmp_path / "light.fits", seed=77).read_bytes()
+    packed = gzip.compress(plain[:2880], 1) + gzip.compress(plain[2880:], 1)  # Like bzip2, this states no total size.
+    assert [scan(open_ranges(packed)).images[0].axis_lengths for _ in range(3)] == [SHAPE[::-1]] * 3
+    assert count_passes() == pytest.approx(1.0, abs=0.15)
+
+    with pytest.raises(TruncatedRawError):
+        open_ranges(packed[:-1000])
