@@ -282,7 +282,7 @@ def _read_header(
             count_processing_indications(metadata.header, uri),
             end_bytes=end_bytes,
             images=metadata.images,
-            unpacked_samples=[] if is_unwritten else sample_unpacked_pixels(data, images),
+            unpacked_samples=[] if is_unwritten else sample_unpacked_pixels(data, images, uri=uri),
         ),
         has_unwritten_pixels=is_unwritten,
         has_stand_in_fingerprint=is_stand_in,

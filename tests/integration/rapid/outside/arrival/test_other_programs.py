@@ -1,11 +1,13 @@
 """Other programs edit, copy, stack and preallocate the files in a watched folder, and cameras write them quickly."""
 
+import errno
 from datetime import timedelta
 from pathlib import Path
 
 import numpy as np
 import pytest
 from astropy.io import fits
+from structlog.testing import capture_logs
 from xisf import XISF
 
 from rapid.cli.camera.new import infer_camera
@@ -24,7 +26,8 @@ from rapid.outside.arrival.exposure_numbers import SequenceNumberAssigner
 from rapid.outside.arrival.inspect_file import make_raw_version
 from rapid.outside.arrival.listing import RawListing
 from rapid.outside.arrival.messages import make_arrival
-from rapid.outside.arrival.models import RawArrived, RawQuarantined
+from rapid.outside.arrival.models import RawArrived, RawHeader, RawQuarantined
+from rapid.outside.arrival.range_reader import RangedBytes, read_raw_header
 from rapid.outside.arrival.raw_relation import RawRelation, compare_raws
 from rapid.outside.arrival.source import open_source, read_raw
 from rapid.stores.results.raw_contents import EnqueuedRaws
@@ -381,7 +384,30 @@ def test_a_packed_raw_with_damaged_tiles_still_arrives(tmp_path, camera):
     path = write_compressed(tmp_path / "light.fits.fz", make_pixels())
     whole = path.read_bytes()
     path.write_bytes(whole[:5760] + b"\xff" * 1600 + whole[7360:])  # the table of the tiles' positions
-    assert not inspect_raw_file(path, camera).header.fingerprint.unpacked_digest
+    with capture_logs() as lines:
+        assert not inspect_raw_file(path, camera).header.fingerprint.unpacked_digest
+    assert [line["uri"] for line in lines if line["log_level"] == "warning"] == [str(path)]
+
+
+def test_a_disk_that_fails_under_the_tiles_of_a_packed_raw_leaves_no_partial_fingerprint(tmp_path, camera):
+    whole = write_compressed(tmp_path / "light.fits.fz", make_pixels()).read_bytes()
+    offsets, n_working = [], len(whole)
+
+    def fetch(offset: int, length: int) -> bytes:
+        offsets.append(offset)
+        if len(offsets) > n_working:
+            raise OSError(errno.EIO, "Input/output error")
+        return whole[offset : offset + length]
+
+    def read() -> RawHeader:
+        offsets.clear()
+        data = RangedBytes(len(whole), fetch, ahead=0)
+        return read_raw_header(data, uri="light.fits.fz", camera=camera, with_fingerprint=True)
+
+    assert read().fingerprint.unpacked_digest
+    n_working = len(offsets) - 1
+    with pytest.raises(OSError, match="Input/output error"):
+        read()
 
 
 def test_a_listing_has_the_raws_of_a_fast_series_under_their_posted_numbers_and_no_copy(tmp_path, camera):
