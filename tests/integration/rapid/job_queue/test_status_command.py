@@ -9,17 +9,15 @@ from typer.testing import CliRunner
 from payloads.verdict.verdict import Judgement, Verdict
 from rapid.cli import app
 from rapid.definitions.camera.store import load_camera
-from rapid.definitions.exposure.identity import choose_camera
 from rapid.definitions.exposure.arrival_stamp import ArrivalStamp
+from rapid.definitions.exposure.identity import choose_camera
 from rapid.errors import NotFoundError
 from rapid.gather.role import make_event_data
 from rapid.job_queue.client import JobQueue
 from rapid.job_queue.models import BatchKey, BatchSpec, EventKind, WorkerSpec
-from rapid.stores.alerts.models import AlertCondition
-from rapid.stores.alerts.store import AlertStore
-from rapid.stores.results.models import QuarantineRecord
 from rapid.stores.alerts.models import AlertCondition, Severity
 from rapid.stores.alerts.store import AlertStore
+from rapid.stores.results.models import QuarantineRecord
 from rapid.stores.results.store import open_results
 from rapid.system.camera_definitions import save_definition, store_definition
 from tests.support.night import adopt_small_camera, make_plan, take_all
