@@ -4,8 +4,10 @@ from collections.abc import Collection, Iterable, Mapping
 from dataclasses import dataclass, field
 from enum import StrEnum
 
+from rapid.base.text.known_names import find_misspelled
 from rapid.coordination.requests.answers import ExposureAnswer
 from rapid.definitions.camera.models import Camera
+from rapid.definitions.metrics import metric_catalogue
 from rapid.head.batch_tracker import TrackedBatch
 from rapid.head.requests.grades import Grades
 from rapid.job_queue.models import BatchSpec
@@ -177,8 +179,20 @@ def make_exposure_answers(
 
     summaries = (batch.summary for batch in sorted_batches if batch.summary)
     notes = [f"exposure {summary.exposure}: {summary.kept_note}" for summary in summaries if summary.kept_note]
+    notes += _describe_absent_metrics(detector_values.values())
     if omit_metrics:
         notes.append(
             f"metrics are omitted for more than {MAX_EXPOSURES_WITH_METRICS} exposures: read them from the results store"
         )
     return tuple(answers), tuple(notes)
+
+
+def _describe_absent_metrics(of_exposures: Iterable[DetectorValues]) -> list[str]:
+    """Return a note for each requested metric without any value. It is not refused, because a site may add any metric."""
+    rows = [row for of_exposure in of_exposures for row in of_exposure.values()]
+    notes = []
+    for metric in rows[0] if rows else ():
+        if all(row[metric] is None for row in rows):
+            meant = find_misspelled(metric, metric_catalogue())
+            notes.append(f"no detector has a value of {metric}" + (f"; did you mean {meant}?" if meant else ""))
+    return notes

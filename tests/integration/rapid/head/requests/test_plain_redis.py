@@ -31,6 +31,19 @@ async def test_frames_are_named_by_number_and_single_ccds_are_answered(stage):
     assert (record["state"], record["error"]["field"]) == ("refused", "select.exposures.0")
 
 
+async def test_the_answer_names_a_metric_that_no_ccd_has(stage):
+    await stage.take(1)
+    await stage.work()
+    request = {"pipeline": "quicklook", "detector_metrics": ["psf_fwhm_arcsec", "psf_fwhm_arcsc", "nothing"]}
+
+    answer = (await ask(stage.url, request | {"select": {"exposures": [1]}}))["answer"]
+
+    assert answer["notes"] == [
+        "no detector has a value of psf_fwhm_arcsc; did you mean psf_fwhm_arcsec?",
+        "no detector has a value of nothing",
+    ]
+
+
 @pytest.mark.parametrize(("names", "numbers"), [("2..3", [2, 3]), ([1, f"{DAY_OBS}/3"], [1, 3])])
 async def test_the_client_takes_the_same_names(stage, names, numbers):
     for number in (1, 2, 3):
