@@ -3,6 +3,9 @@
 from collections.abc import Iterable
 from enum import StrEnum
 
+MAX_USABLE_MISS_FACTOR = 1.1
+"""Maximum factor by which a usable exposure may miss a configured limit."""
+
 
 class Judgement(StrEnum):
     """The grade of an exposure. The value is stored, and is what scripts compare."""

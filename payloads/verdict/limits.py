@@ -11,7 +11,7 @@ from payloads.measured import as_finite_float, find_metric
 from payloads.verdict.estimators import BAD_FWHM_RATIO, MAX_GOOD_FWHM_RATIO, MIN_BASELINE_EXPOSURES, Baseline
 from payloads.verdict.features.models import Features
 from payloads.verdict.formatting import count_decimals, format_names
-from payloads.verdict.grades import Judgement, LimitedQuantity
+from payloads.verdict.grades import MAX_USABLE_MISS_FACTOR, Judgement, LimitedQuantity
 from payloads.verdict.requirements import Requirement
 from payloads.verdict.signals import BaselineQuantity, Signals
 from payloads.verdict.star_shapes import has_rings, has_trails
@@ -24,8 +24,6 @@ from rapid.definitions.metrics import describe
 
 CHECK_DECIMALS = 4
 """Number of decimals with which a check stores its numbers."""
-MAX_USABLE_MISS_FACTOR = 1.1
-"""Maximum factor by which a usable exposure may miss a configured limit."""
 GOOD_ELLIPTICITY, BAD_ELLIPTICITY = (0.3, 0.35), 0.5
 """Range of the learned limit (axis ratios of 1.36 to 1.44), and the value above which an exposure is bad (1.73)."""
 LEARNED_LIMIT_REASON = "Until you set a limit, a default applies, which takes account of {count} other exposures."

@@ -131,7 +131,12 @@ def diagnose(signals: Signals, checks: Sequence[Check], *, is_provisional: bool 
     _share_out_losses(kept, signals, checks)
     if is_provisional:
         kept = _drop_minor(kept, signals, checks)
-    return sorted(kept, key=lambda diagnosis: -max(diagnosis.cost or 0.0, diagnosis.loss or 0.0))
+    return sorted(kept, key=lambda diagnosis: -_weigh(diagnosis, min_loss=signals.thresholds.min_loss))
+
+
+def _weigh(diagnosis: Diagnosis, *, min_loss: float) -> float:
+    """Return the loss by which findings are sorted. A declared cause has no estimate, but outweighs a negligible one."""
+    return max(diagnosis.cost or 0.0, diagnosis.loss or 0.0, min_loss if diagnosis.role is Role.DECLARED else 0.0)
 
 
 def _drop_minor(diagnoses: list[Diagnosis], signals: Signals, checks: Sequence[Check]) -> list[Diagnosis]:

@@ -20,6 +20,7 @@ from payloads.verdict.estimators import (
     measure_jitter,
 )
 from payloads.verdict.focus_points import may_be_in_sweep, read_focus_points, read_focuser_unit
+from payloads.verdict.grades import MAX_USABLE_MISS_FACTOR
 from payloads.verdict.peers import NightTable
 from payloads.verdict.requirements import Requirement
 from payloads.verdict.star_shapes import is_out_of_focus, read_star_size
@@ -68,10 +69,16 @@ class FocusSignals:
         self.steady_ellipticity = find_median(table.ellipticity[steady])
 
     def _is_allowed_by(self, requirement: Requirement | None) -> bool:
-        """Return whether a user has lifted the limit on the FWHM, or set it to at least half the size of these stars."""
+        """Return whether a user has lifted the limit on the FWHM, or set it to at least half the size of these stars.
+
+        A limit does not allow a defocus for which it rejects the exposure.
+        """
         if requirement is None or not requirement.is_declared:
             return False
-        is_too_wide = self._star_size / 2 > (requirement.limit or math.inf)
+        night, limit = self._night, requirement.limit or math.inf
+        zenith_fwhm = night.own(night.table.fwhm) * night.features.setup.zenith_factor
+        is_rejected = zenith_fwhm > (requirement.bad_limit or MAX_USABLE_MISS_FACTOR * limit)
+        is_too_wide = self._star_size / 2 > limit or (is_rejected and is_out_of_focus(night.features))
         return not is_too_wide
 
     def _find_steady_series(self, equally_defocused: Mask) -> Mask:

@@ -5,7 +5,7 @@ from collections.abc import Mapping, Sequence
 from textwrap import shorten
 from typing import TYPE_CHECKING
 
-from payloads.verdict.grades import Judgement, LimitedQuantity
+from payloads.verdict.grades import MAX_USABLE_MISS_FACTOR, Judgement, LimitedQuantity
 from rapid.base.text.plain_text import one_line
 from rapid.base.text.plurals import pluralize
 
@@ -21,7 +21,6 @@ MAX_LISTED = 20
 
 def describe_limit(entry: "Requirement", limit: float) -> str:
     """Return a line that says where Usable and Bad begin under a site's limit."""
-    from payloads.verdict.limits import MAX_USABLE_MISS_FACTOR
     from rapid.definitions.metrics import describe
 
     name = entry.require

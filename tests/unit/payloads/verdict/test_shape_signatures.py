@@ -60,6 +60,27 @@ def test_a_defocus_is_deliberate_if_the_header_the_settings_or_an_observer_says_
         assert (verdict.judgement, reported(verdict), verdict.advice) == ("good", ["deliberate_defocus"], "")
 
 
+def judge_rings_with_limit(tmp_path, limit, **setup):
+    limits = f"requirements: [{{require: image_quality, limit: {limit}, reason: r, source: s}}]"
+    rings = make_features(12, fwhm=9.0, ellipticity=0.02, sources=RING_FEATURES, setup=setup)
+    return judge_last([*make_steady_series(), rings], load_site_requirements(tmp_path, limits))
+
+
+@pytest.mark.parametrize(
+    ("limit", "grade", "cause"),
+    [(10.0, "good", "deliberate_defocus"), (8.5, "usable", "deliberate_defocus"), (7.0, "bad", "focus")],
+)
+def test_a_limit_that_rejects_rings_does_not_declare_them(tmp_path, limit, grade, cause):
+    verdict = judge_rings_with_limit(tmp_path, limit)
+    assert (verdict.judgement, reported(verdict)) == (grade, [cause])
+    assert ("focus sweep" in verdict.advice) == (cause == "focus")
+
+
+def test_round_rings_that_miss_a_limit_are_not_called_elongated(tmp_path):
+    verdict = judge_rings_with_limit(tmp_path, 7.0, is_deliberately_defocused=True)
+    assert (verdict.judgement, reported(verdict), verdict.advice) == ("bad", ["deliberate_defocus"], "")
+
+
 def test_trails_are_expected_for_a_moving_target(tmp_path):
     by_header = make_features(0, fwhm=None, sources=TRAIL_FEATURES, setup={"is_moving_target": True})
     by_program = make_features(0, ellipticity=0.8, setup={"program": "neo"})
