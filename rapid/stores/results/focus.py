@@ -2,19 +2,21 @@
 
 import math
 from collections.abc import Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import datetime
 
 import sqlalchemy as sa
 from pydantic import Field
 
-from payloads.focus.advice import FocusAction, advise
+from payloads.focus.advice import FocusAction, FocuserAdvice, advise
 from payloads.focus.learning import FocusModel, Source, Term, learn_focus_model
 from payloads.focus.night import NightFocus
 from payloads.focus.points import FocuserUnit
 from payloads.focus.surface_models import FocusSurface
+from payloads.verdict.actions import Advice
 from payloads.verdict.features.units import convert_features
 from payloads.verdict.focus_points import read_focus_points
+from payloads.verdict.verdict import Verdict
 from rapid.base.runtime.lru_cache import LruCache
 from rapid.base.runtime.numbers import clamp
 from rapid.definitions.camera.models import Camera
@@ -78,6 +80,13 @@ class FocusState:
     model: FocusModel
 
 
+def _defer_to_verdict(advice: FocuserAdvice, verdict: Verdict) -> FocuserAdvice:
+    """Return the advice, but not to stay if the verdict orders a sweep. That knows the stars' profiles and the baselines."""
+    if advice.action is not FocusAction.STAY or verdict.withhold_early_advice().advice != Advice.SWEEP_FOCUS:
+        return advice
+    return replace(advice, action=FocusAction.SWEEP, message=f"{verdict.reason} {verdict.advice}")
+
+
 class FocusStore(SqlStore):
     """Reads the focus of one camera's nights. It keeps the nights that it has read until they change."""
 
@@ -136,6 +145,8 @@ class FocusStore(SqlStore):
             )
         advice = advise(state.night, state.model, unit, physical_filter=physical_filter, temperature_c=temperature_c)
         summary = newest and self._results.latest_summary(self._camera.name, newest.exposure_id, run=self._run)
+        if newest and summary and summary.verdict and physical_filter in {None, newest.physical_filter}:
+            advice = _defer_to_verdict(advice, summary.verdict)
         offsets = {name: self._describe_term(term) for name, term in state.model.offsets.items()}
         return FocusAdvice(
             action=advice.action,

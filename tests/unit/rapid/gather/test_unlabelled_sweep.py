@@ -6,6 +6,8 @@ import numpy as np
 import pytest
 import sqlalchemy as sa
 
+from payloads.verdict.actions import Advice
+from payloads.verdict.verdict import Verdict
 from rapid.alerts.exposures import AlertExposure
 from rapid.definitions.camera.headers import FocusKey, HeaderKeys
 from rapid.definitions.camera.store import load_camera
@@ -42,6 +44,27 @@ def test_all_exposures_of_a_sweep_are_known_as_such_in_the_end(tmp_path, order):
     assert summaries[-1].metrics["best_focus_mm"] == pytest.approx(1.2)
     (shown,) = make_focus_night(summary.day_obs, summaries, sweeps).sweeps
     assert (shown.best_focus_mm, len(shown.points)) == (pytest.approx(1.2), 5)
+
+
+@pytest.mark.parametrize(
+    ("ordered", "action"), [("", "stay"), (Advice.SWEEP_FOCUS_AT_BREAK, "stay"), (Advice.SWEEP_FOCUS, "sweep")]
+)
+def test_the_focuser_is_not_said_to_be_right_while_the_verdict_orders_a_sweep(tmp_path, ordered, action):
+    positions_mm = (*POSITIONS_MM, 1.2)
+    with contextlib.closing(open_results(str(tmp_path / "results.sqlite"))) as results:
+        for seq_num, z_mm in enumerate(positions_mm, start=1):
+            summary, result = make_summary_and_result(seq_num, focus_z_mm=z_mm)
+            summary.metrics["psf_fwhm_arcsec_median"] = float(np.hypot(1.0, 10 * (z_mm - 1.2)))
+            results.put_result(result)
+            add_verdict(summary, results, [result])
+            if seq_num == len(positions_mm):
+                summary.verdict = Verdict(judgement="usable", reason="Probably defocus.", advice=ordered)
+            results.put_summary(summary)
+        advice = FocusStore(results, load_camera(summary.camera)).advise()
+    assert advice.action == action
+    assert advice.message.startswith(
+        "Leave the focuser" if action == "stay" else "Probably defocus. Run a focus sweep."
+    )
 
 
 def test_hindsight_fits_a_sweep_that_an_earlier_version_has_left_without_best_focus(tmp_path):
