@@ -2,7 +2,7 @@
 
 from pydantic import Field
 
-from payloads.verdict.current import ActionState, CurrentVerdict
+from payloads.verdict.current import ActionState, CurrentVerdict, GradeSource
 from payloads.verdict.grades import Judgement
 from rapid.display.headline import Headline, HeadlineStatus
 
@@ -40,8 +40,11 @@ def _drop_past_actions(headline: Headline, current: CurrentVerdict) -> Headline:
 
 
 def _apply_grade(headline: Headline, current: CurrentVerdict) -> Headline:
-    if not current.note or current.grade is None or current.grade.value == headline.mark.value:
+    if not current.note or current.grade is None:
         return headline
+    if current.grade.value == headline.mark.value:
+        is_confirmation = current.source is GradeSource.OBSERVER
+        return headline if is_confirmation else headline.model_copy(update={"also": [current.note, *headline.also]})
     changes = {
         "mark": HeadlineStatus(current.grade.value),
         "so_far": None,

@@ -66,3 +66,17 @@ def test_a_second_click_offers_to_retract_the_grade_instead_of_logging_it_again(
     log = httpx.get(f"{url}/api/log/20261120", params={"history": True}, timeout=TIMEOUT_S).json()
     assert log["verdicts"] == {}
     assert [entry["verdict"] for entry in log["entries"]] == ["usable", "bad"]
+
+
+@pytest.mark.browser
+def test_a_grade_that_a_flag_overrules_is_not_called_confirmed(open_page, stage, serve):
+    write_summary(stage, 1, metrics={}, verdict=blurred())
+    url = serve(stage.settings.model_copy(update={"token": SecretStr("long-secret")}))
+    for entry in ({"flag": "junk", "text": "a torch"}, {"verdict": "good"}):
+        body, headers = {"exposure_id": 2026112000001, **entry}, {"Authorization": "Bearer long-secret"}
+        httpx.post(f"{url}/api/log", json=body, headers=headers, timeout=TIMEOUT_S).raise_for_status()
+
+    page = open_page(url)
+
+    expect(page.locator("#observer")).to_contain_text("Overruled")
+    expect(page.locator("#verdict")).to_contain_text("a torch")

@@ -64,7 +64,7 @@ def test_keys_grade_and_undo_and_a_suggested_limit_applies_only_when_accepted(op
     assert count_bad(url) == 3
     page.get_by_role("button", name="Try it").click()
     page.get_by_role("button", name="Apply to this and later nights").click()
-    expect(page.locator("#limit-notes")).to_contain_text("Limit of ann: FWHM at the zenith at most")
+    expect(page.locator("#limit-notes")).to_contain_text("Limit of ann: FWHM (zenith, 500 nm) at most")
     expect(page.locator("#limit-suggestion")).to_have_count(0)
     assert count_bad(url) == 4
     assert expose(stage, 13, 1.21).judgement == "bad"

@@ -58,6 +58,7 @@ export function showObserver(row) {
   const own = row?.current.observer_grade;
   $("#fault-report").hidden = !(row?.version && (row.headline.reason || row.missing.length));
   box.classList.toggle("unused", !row?.version || !row.is_sky);
-  setText($("span", box), own ? (own === row.headline.mark ? "Confirmed" : "Overridden") : "Your grade");
+  const outcome = own !== row?.current.grade ? "Overruled" : own === row?.headline.mark ? "Confirmed" : "Overridden";
+  setText($("span", box), own ? outcome : "Your grade");
   for (const button of box.querySelectorAll("button")) button.setAttribute("aria-pressed", String(button.dataset.mark === own));
 }
