@@ -45,11 +45,12 @@ from rapid.reports.page import render_report
 from rapid.reports.report import night_report
 from rapid.stores.calibs.store import CalibStore
 from rapid.stores.results.models import ExposureSummary
-from rapid.stores.results.store import ResultsStore, open_results
+from rapid.stores.results.store import ResultsStore
 from rapid.system.camera import load_and_register_camera
 from rapid.system.camera_definitions import save_definition
 from rapid.system.running_system import write_running_settings
 from rapid.system.settings import make_settings
+from rapid.system.starting import open_results_as_role
 from rapid.system.supervisor import Supervisor
 from replay.demo_masters import store_earlier_masters
 from replay.demo_start import DemoStart
@@ -377,7 +378,7 @@ class Demo:
                 signal.signal(signal_number, _interrupt_once)
             self.supervisor.start()
             self._job_queue = stack.enter_context(JobQueue(self.supervisor.redis_url, camera))
-            self._results = stack.enter_context(open_results(self.settings.results))
+            self._results = stack.enter_context(open_results_as_role(self.settings))
             running = {"camera": camera, "raws": self.settings.raws, "redis_url": self.supervisor.redis_url}
             stack.enter_context(write_running_settings(self.settings.data, running))
             if self.is_builtin_night:  # The roles are still starting.

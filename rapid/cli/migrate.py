@@ -27,6 +27,7 @@ def migrate(
     Stop all roles first. An interrupted migration continues at the next call, and a current store is left as it is.
     The job queue needs no command, because the new head rebuilds it.
     """
+    from rapid.stores.results.engine import migrate_store
     from rapid.stores.results.location import check_database_exists
     from rapid.stores.results.migrations import NEWEST_REVISION
     from rapid.stores.results.store import open_results
@@ -39,5 +40,6 @@ def migrate(
         asyncio.run(upgrade_cluster(settings, report=print_note))
     else:
         check_database_exists(settings.results)
+        migrate_store(settings.results)
         open_results(settings.results).close()
     print(f"The results store is at revision {NEWEST_REVISION}.")

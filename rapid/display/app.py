@@ -83,6 +83,7 @@ from rapid.documents import from_attributes
 from rapid.errors import ConfigurationError
 from rapid.job_queue.client import AsyncJobQueue
 from rapid.stores.products.store import open_products
+from rapid.stores.results.engine import NEEDS_MIGRATION, needs_migration
 from rapid.stores.results.store import ResultsStore, open_results
 
 log = structlog.get_logger()
@@ -178,6 +179,8 @@ def create_app(
     """
     access = Access(from_attributes(AccessSettings, settings))
     camera = load_camera(settings.camera)
+    if readers and needs_migration(settings.results_url):  # A copy of another camera's store would soon be stale.
+        raise ConfigurationError("results_url", f"camera {camera.name}: {NEEDS_MIGRATION}")
     results = open_results(settings.results_url, with_imported=True)
     products = open_products(settings.products_url)
     job_queue = AsyncJobQueue(settings.redis_url, camera.name, outage_s=REDIS_RETRY_TIMEOUT_S)

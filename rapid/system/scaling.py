@@ -17,7 +17,8 @@ from rapid.job_queue.client import JobQueue
 from rapid.job_queue.models import EventKind
 from rapid.stores.results.orders.models import OrderKind, OrderState, SupervisorRecord
 from rapid.stores.results.orders.store import ClusterOrderStore
-from rapid.stores.results.store import open_results
+from rapid.stores.results.store import ResultsStore
+from rapid.system.starting import open_results_as_role
 from rapid.system.supervisor import Supervisor
 
 log = structlog.get_logger()
@@ -73,11 +74,20 @@ class WorkerScaler:
             job_queue.publish(EventKind.CLUSTER_CHANGED, data={"supervisor": self.name, "state": "stopping"})
         self._thread.join(self._heartbeat_s + 5.0)
 
+    def _wait_for_results(self) -> ResultsStore | None:
+        """Return the results store once it is available and migrated; None if it never will be."""
+        while not self._stopping.is_set():
+            try:
+                return open_results_as_role(self._supervisor.settings)
+            except StoreError:  # The roles report it.
+                self._stopping.wait(self._heartbeat_s)
+            except RapidError as error:
+                log.error("workers cannot be scaled", error=error.message)
+                break
+        return None
+
     def _run(self) -> None:
-        try:
-            results = open_results(self._supervisor.settings.results)
-        except RapidError as error:
-            log.error("workers cannot be scaled", error=error.message)
+        if (results := self._wait_for_results()) is None:
             return
         store = ClusterOrderStore(results.engine)
         try:

@@ -154,14 +154,18 @@ async def open_role(settings: RoleSettings, stop: asyncio.Event, name: str) -> A
         yield role
 
 
-async def open_results_with_retries(settings: RoleSettings, stop: asyncio.Event) -> "ResultsStore":
-    """Return the results store, as soon as it is available, and migrated if that is left to another process."""
-    from rapid.stores.results.engine import needs_migration
+def open_results_as_role(settings: RoleSettings) -> "ResultsStore":
+    """Return the results store, migrated; raises `StoreError` while it is unavailable or waits for ``rapid migrate``."""
+    from rapid.stores.results.engine import migrate_store, needs_migration
     from rapid.stores.results.store import open_results
 
-    def open_store() -> "ResultsStore":
-        if not settings.migrate_at_start and needs_migration(settings.results):
-            raise StoreError("the results store has an older schema: waiting for `rapid migrate`", store=Store.RESULTS)
-        return open_results(settings.results)
+    if settings.migrate_at_start:
+        migrate_store(settings.results)
+    elif needs_migration(settings.results):
+        raise StoreError("the results store has an older schema: waiting for `rapid migrate`", store=Store.RESULTS)
+    return open_results(settings.results)
 
-    return await open_with_retries(lambda: asyncio.to_thread(open_store), stop)
+
+async def open_results_with_retries(settings: RoleSettings, stop: asyncio.Event) -> "ResultsStore":
+    """Return the results store, as soon as it is available, and migrated if that is left to another process."""
+    return await open_with_retries(lambda: asyncio.to_thread(open_results_as_role, settings), stop)

@@ -19,11 +19,11 @@ from rapid.errors import ConfigurationError, RapidError, StoreError, UnreadableR
 from rapid.job_queue.client import JobQueue
 from rapid.job_queue.models import Event, EventKind
 from rapid.stores.products.directory import DirectoryStore
-from rapid.stores.results.store import open_results
 from rapid.system.camera import load_and_register_camera
 from rapid.system.pools import find_dedicated_pools
 from rapid.system.run import run_head
 from rapid.system.settings import RoleSettings, make_settings
+from rapid.system.starting import open_results_as_role
 from rapid.system.supervisor import LOOPBACK, Supervisor
 from replay.checking.invariant_questions import JobHistory, check_invariants
 from replay.checking.invariant_settling import hasten_due_nights
@@ -215,7 +215,7 @@ class ReplaySystem:
                 stack.enter_context(self.bucket_proxy)
             self.supervisor.start()
             stack.callback(self.supervisor.stop)
-            self.results = stack.enter_context(open_results(self.settings.results))
+            self.results = stack.enter_context(open_results_as_role(self.settings))
             self.products = DirectoryStore(Path(self.settings.products))
             self.job_queue = stack.enter_context(
                 JobQueue(self.supervisor.redis_url, self.camera.name, outage_s=MAX_BROKER_OUTAGE_S)

@@ -25,7 +25,6 @@ from rapid.definitions.camera.store import load_camera
 from rapid.stores.calibs.store import CalibStore
 from rapid.stores.results.features import FeatureStore
 from rapid.stores.results.models import ExposureSummary
-from rapid.stores.results.store import open_results
 from replay.cli import replay_app
 from tests.compatibility.archives import COMMITS, unpack
 from tests.compatibility.read_folder import (
@@ -39,6 +38,7 @@ from tests.compatibility.read_folder import (
 )
 from tests.support.fork_server import ForkedProcess
 from tests.support.installation import CAMERA, Installation
+from tests.support.older_results import open_migrated
 from tests.support.waiting import TIMEOUT_S, wait_until
 
 MIRRORED_COMMITS = ("e761e73", "2e0fdabf")
@@ -80,7 +80,7 @@ class Opened:
 
     def count_finished(self, exposure_id: int) -> int:
         """Return the number of finished jobs of an exposure, in every run."""
-        results = open_results(str(self.system.folder / "data/results.sqlite"))
+        results = open_migrated(str(self.system.folder / "data/results.sqlite"))
         try:
             return len(results.results(exposure_id))
         finally:
@@ -88,7 +88,7 @@ class Opened:
 
     def when_finished(self) -> dict[str, datetime]:
         """Return when each job of the night was finished."""
-        results = open_results(str(self.system.folder / "data/results.sqlite"))
+        results = open_migrated(str(self.system.folder / "data/results.sqlite"))
         try:
             exposures = range(DAY_OBS * 100_000 + 1, FIRST_LATER)
             found = [result for exposure in exposures for result in results.results(exposure)]
@@ -164,7 +164,7 @@ def test_it_is_known_whether_a_learnt_catalogue_is_mirrored(folder):
 @pytest.mark.parametrize("folder", COMMITS)
 def test_calibs_and_calibrated_images_have_their_pixels(folder, tmp_path):
     shutil.copytree(unpack(folder) / "data", tmp_path / "data")
-    results = open_results(str(tmp_path / "data/results.sqlite"))
+    results = open_migrated(str(tmp_path / "data/results.sqlite"))
     store = CalibStore(tmp_path / "data/calibs", results)
     records = results.calibs(CAMERA)
     assert len(records) == 6
@@ -208,7 +208,7 @@ def test_stored_verdicts_keep_their_grades_and_sentences(folder, tmp_path):
     commit, _, subfolder = folder.partition("/")
     with (
         closing(
-            open_results(str(shutil.copy(unpack(commit) / subfolder / "data/results.sqlite", tmp_path)))
+            open_migrated(str(shutil.copy(unpack(commit) / subfolder / "data/results.sqlite", tmp_path)))
         ) as results,
         results.engine.connect() as connection,
     ):
@@ -223,7 +223,7 @@ def test_stored_verdicts_keep_their_grades_and_sentences(folder, tmp_path):
 
 @pytest.mark.parametrize("folder", COMMITS[3:])
 def test_stored_features_and_baselines_are_read(folder, tmp_path):
-    with closing(open_results(str(shutil.copy(unpack(folder) / "data/results.sqlite", tmp_path)))) as results:
+    with closing(open_migrated(str(shutil.copy(unpack(folder) / "data/results.sqlite", tmp_path)))) as results:
         store = FeatureStore(results.engine)
         first, last = store.night(CAMERA, DAY_OBS)
         summary = results.latest_summary(CAMERA, last.exposure_id, pipeline="quicklook")

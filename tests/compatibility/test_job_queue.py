@@ -14,7 +14,7 @@ from rapid.errors import StoreError
 from rapid.job_queue.client import JobQueue
 from rapid.job_queue.models import WorkerSpec
 from rapid.stores.results.models import DetectorResult, ExposureSummary
-from rapid.stores.results.store import ResultsStore, open_results
+from rapid.stores.results.store import ResultsStore
 from tests.compatibility.archives import unpack
 from tests.compatibility.recorded_valkey import load_valkey
 from tests.compatibility.write_job_queue import (
@@ -30,6 +30,7 @@ from tests.compatibility.write_job_queue import (
 from tests.compatibility.write_nights import deliver_files
 from tests.support.fork_server import ForkedProcess
 from tests.support.installation import CAMERA, Installation, open_installation
+from tests.support.older_results import open_migrated
 from tests.support.valkey import serve_valkey
 from tests.support.waiting import wait_until
 
@@ -75,7 +76,7 @@ def night(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[StoppedNig
     folder = shutil.copytree(unpack(request.param) / "job_queue", tmp_path / "site")
     with (
         serve_valkey(tmp_path / "valkey") as valkey,
-        closing(open_results(str(folder / "data/results.sqlite"))) as results,
+        closing(open_migrated(str(folder / "data/results.sqlite"))) as results,
     ):
         load_valkey(valkey.url, folder)
         yield StoppedNight(open_installation(folder, CAMERA), valkey.url, results)

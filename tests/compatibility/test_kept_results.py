@@ -8,7 +8,7 @@ from contextlib import closing
 import numpy as np
 import pytest
 
-from rapid.stores.results.store import ResultsStore, open_results
+from rapid.stores.results.store import ResultsStore
 from tests.compatibility.archives import unpack
 from tests.compatibility.read_folder import find_lost
 from tests.compatibility.write_kept_results import (
@@ -22,6 +22,7 @@ from tests.compatibility.write_kept_results import (
 from tests.compatibility.write_nights import OFFSET_ADU, SHAPE, deliver_image, write_raw
 from tests.support.fork_server import ForkedProcess, run_rapid
 from tests.support.installation import SMALL_CAMERA, Installation, open_installation
+from tests.support.older_results import open_migrated
 from tests.support.waiting import wait_until
 
 
@@ -32,7 +33,7 @@ def system(tmp_path) -> Installation:
 
 @pytest.fixture
 def results(system) -> Iterator[ResultsStore]:
-    with closing(open_results(str(system.folder / "data/results.sqlite"))) as store:
+    with closing(open_migrated(str(system.folder / "data/results.sqlite"))) as store:
         yield store
 
 

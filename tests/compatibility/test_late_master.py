@@ -6,12 +6,12 @@ from contextlib import closing
 
 import pytest
 
-from rapid.stores.results.store import open_results
 from tests.compatibility.archives import unpack
 from tests.compatibility.read_folder import find_lost
 from tests.compatibility.write_kept_results import DAY_OBS, GONE, describe_night
 from tests.support.fork_server import ForkedProcess, run_rapid
 from tests.support.installation import SMALL_CAMERA, open_installation
+from tests.support.older_results import open_migrated
 from tests.support.waiting import wait_until
 
 
@@ -23,7 +23,7 @@ def test_the_first_summaries_and_the_results_are_still_stored(stage, tmp_path):
     assert [original["grade"] for original in originals] == ["good", "good", "bad"]
     assert [answers["after"][index]["grade"] for index in GONE] == ["cannot_tell", "cannot_tell", "bad"]
 
-    with closing(open_results(shutil.copy(folder / "data/results.sqlite", tmp_path))) as results:
+    with closing(open_migrated(shutil.copy(folder / "data/results.sqlite", tmp_path))) as results:
         for original in originals:
             exposure, version = original["exposure"], original["version"]
             summary = results.summary_version(
@@ -45,7 +45,7 @@ def damaged(request, tmp_path):
 
 def list_unrepaired(system):
     before = json.loads((system.folder / "answers.json").read_text())["before"]
-    with closing(open_results(str(system.folder / "data/results.sqlite"))) as results:
+    with closing(open_migrated(str(system.folder / "data/results.sqlite"))) as results:
         now = describe_night(results)
     return [
         lost

@@ -10,13 +10,13 @@ import pytest
 from payloads.focus.joint import fit_sites
 from payloads.focus.stamps import from_fits
 from rapid.stores.results.due import DueStore, NightKey
-from rapid.stores.results.store import open_results
 from tests.compatibility.archives import COMMITS, unpack
 from tests.compatibility.read_folder import DAY_OBS, find_lost, read_other_nights, run_command, with_unconfirmed_state
 from tests.compatibility.write_admissions import LAB_CAMERA, find_next_calibs
 from tests.compatibility.write_calibs import describe_calibs
 from tests.support.fork_server import ForkedProcess
 from tests.support.installation import MOSAIC_CAMERA, SMALL_CAMERA, Installation, open_installation
+from tests.support.older_results import open_migrated
 
 INTERRUPTED_NIGHT = "20261122"
 SINCE_0_5_0 = COMMITS[COMMITS.index("354c2a43") :]
@@ -78,7 +78,7 @@ def test_a_season_keeps_its_measurements_and_grades_and_its_interrupted_night_is
 
 @pytest.mark.parametrize("commit", SINCE_0_5_0)
 def test_a_night_that_was_left_due_is_settled_as_its_own_release_would_have(commit, tmp_path):
-    with closing(open_results(shutil.copy(unpack(commit) / "small/data/results.sqlite", tmp_path))) as results:
+    with closing(open_migrated(shutil.copy(unpack(commit) / "small/data/results.sqlite", tmp_path))) as results:
         assert DueStore(results.engine).is_due(NightKey(SMALL_CAMERA, "prompt", int(INTERRUPTED_NIGHT)))
 
     then, now = read_then_and_now("small", tmp_path, commit)
@@ -106,7 +106,7 @@ def test_calibs_of_every_origin_and_state_keep_their_records_tables_and_pixels(c
 @pytest.mark.parametrize("commit", SINCE_0_5_0)
 def test_a_spectrum_keeps_its_measurements(commit, tmp_path):
     folder = unpack(commit) / "spectrum"
-    with closing(open_results(shutil.copy(folder / "data/results.sqlite", tmp_path))) as results:
+    with closing(open_migrated(shutil.copy(folder / "data/results.sqlite", tmp_path))) as results:
         summaries = results.summaries("LATISS")
     assert len(summaries) == {"354c2a43": 1}.get(commit, 4)
     summary = summaries[0]
@@ -142,7 +142,7 @@ def test_a_part_of_a_mosaic_keeps_its_measurements_and_shows_the_sky_that_was_me
     # Version 0.4.0 scaled the sky by the gains of CCDs that were not read out.
     assert [change for change in list_changes(then, now) if " sky_" not in change] == []
 
-    with closing(open_results(shutil.copy(unpack("780951ec") / "mosaic/data/results.sqlite", tmp_path))) as results:
+    with closing(open_migrated(shutil.copy(unpack("780951ec") / "mosaic/data/results.sqlite", tmp_path))) as results:
         measured = {one.exposure: one.metrics["sky_level_e_median"] for one in results.summaries(MOSAIC_CAMERA)}
     assert select_measurements(now)["report"]["sky_level_e_median"] == pytest.approx(measured)
     assert {int(row["exposure_id"]): float(row["sky_level_e_median"]) for row in now["csv"]} == pytest.approx(measured)

@@ -7,12 +7,12 @@ from contextlib import closing
 from rapid.definitions.duties import READ_ONLY_BUTLER_VARIABLE
 from rapid.gather.visit_pipeline import VisitPipelineStep
 from rapid.stores.products.store import open_products
-from rapid.stores.results.store import open_results
 from rapid.stores.retention.models import FileCategory
 from rapid.stores.retention.products import classify_product
 from tests.compatibility.archives import unpack
 from tests.compatibility.write_shadow_outputs import EXPOSURE, PIPELINE, prepare_observatory
 from tests.support.installation import CAMERA
+from tests.support.older_results import open_migrated
 
 
 async def test_the_visit_step_gets_the_same_sum_from_the_stored_outputs(tmp_path, monkeypatch):
@@ -23,7 +23,7 @@ async def test_the_visit_step_gets_the_same_sum_from_the_stored_outputs(tmp_path
 
     products_url = str(folder / "data/products")
     step = VisitPipelineStep(products_url)
-    with closing(open_results(str(folder / "data/results.sqlite"))) as results:
+    with closing(open_migrated(str(folder / "data/results.sqlite"))) as results:
         recorded = results.latest_summary(CAMERA, EXPOSURE, pipeline=PIPELINE)
         summary = recorded.model_copy(update={"metrics": {}, "products": {}})
         try:

@@ -13,7 +13,7 @@ from rapid.display.settings import DisplaySettings
 from rapid.stores.alerts.models import AlertCondition
 from rapid.stores.alerts.store import AlertStore
 from rapid.stores.calibs.chooser import CalibChooser
-from rapid.stores.results.store import ResultsStore, open_results
+from rapid.stores.results.store import ResultsStore
 from tests.compatibility.archives import unpack
 from tests.compatibility.read_folder import find_lost, with_unconfirmed_state
 from tests.compatibility.write_calibs import describe_calibs
@@ -21,6 +21,7 @@ from tests.compatibility.write_unconfirmed_flat import RESPONSES, SECOND_NIGHT, 
 from tests.support.display.stage import serve_display
 from tests.support.fork_server import ForkedProcess
 from tests.support.installation import SMALL_CAMERA, Installation, open_installation
+from tests.support.older_results import open_migrated
 from tests.support.valkey import serve_valkey
 from tests.support.waiting import TIMEOUT_S
 
@@ -44,7 +45,7 @@ def recorded(system) -> dict:
 
 @pytest.fixture
 def results(system) -> Iterator[ResultsStore]:
-    with closing(open_results(str(system.folder / "data/results.sqlite"))) as store:
+    with closing(open_migrated(str(system.folder / "data/results.sqlite"))) as store:
         yield store
 
 

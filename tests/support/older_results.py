@@ -5,7 +5,17 @@ from pathlib import Path
 
 import sqlalchemy as sa
 
-from tests.compatibility.archives import COMMITS, unpack
+from rapid.stores.results.engine import migrate_store
+from rapid.stores.results.store import ResultsStore, open_results
+from tests.compatibility.archives import unpack
+
+VERSION_0_9, VERSION_0_10 = "ca0dc442", "3799aab7"
+
+
+def open_migrated(url: str) -> ResultsStore:
+    """Migrate a store and open it, as a role does."""
+    migrate_store(url)
+    return open_results(url)
 
 
 def connect_directly(url: str) -> sa.Engine:
@@ -14,7 +24,7 @@ def connect_directly(url: str) -> sa.Engine:
     return sa.create_engine(url, poolclass=sa.NullPool)
 
 
-def load_archived_store(url: str, folder: str = COMMITS[-1]) -> None:
+def load_archived_store(url: str, folder: str = VERSION_0_9) -> None:
     """Replace a database by that in a folder of an archive, such as ``ca0dc442/small``."""
     commit, _, subfolder = folder.partition("/")
     file, target = unpack(commit) / subfolder / "data/results.sqlite", connect_directly(url)

@@ -19,17 +19,25 @@ from sqlalchemy.exc import SQLAlchemyError
 from rapid.base.runtime.rotated_logins import renew_login
 from rapid.errors import ConfigurationError, Store, StoreError
 from rapid.stores.results.connection_timeouts import LIBPQ_TIMEOUTS
-from rapid.stores.results.location import copy_database, find_read_only_database
+from rapid.stores.results.location import copy_database, find_database, find_read_only_database
 from rapid.stores.results.migrations import NEWEST_REVISION
 from rapid.stores.results.migrations.progress import read_revision
 from rapid.stores.results.migrations.upgrade import upgrade
 from rapid.stores.results.network_folder import find_network_type
+from rapid.stores.results.sessions import name_session
 from rapid.stores.results.sql import serialise_json
 
 log = structlog.get_logger()
 
 BUSY_TIMEOUT_S = 30.0
 """Maximum time for which a writer waits for another one before it raises an error."""
+
+MAX_COPIED_BYTES = 2**30
+"""Size up to which an older SQLite file is read through a migrated copy. A larger one would fill the temporary folder."""
+
+NEEDS_MIGRATION = (
+    "the results store is that of an earlier version, and has not been changed; stop its roles and run `rapid migrate`"
+)
 
 READ_ONLY_STATE = "25006"
 
@@ -43,24 +51,52 @@ def open_engine(url: str) -> sa.Engine:
     """Return an engine for a URL; see `rapid.stores.results.store.open_results`."""
     if url == ":memory:":
         url = "sqlite://"  # SQLite's own name for a store in memory, not that of a file
-    engine = _create_engine(url)
-    if (file := find_read_only_database(url)) is not None and not _is_up_to_date(engine):
+    if (file := find_read_only_database(url)) is not None:
+        engine = _create_engine(url)
+        if _is_up_to_date(engine):
+            return engine
         engine.dispose()
         return _open_upgraded_copy(file)
-    _migrate(engine)
-    return engine
+
+    engine = _create_engine(url)
+    if not _is_older(engine):
+        _migrate(engine)  # This creates the tables of an empty database, and refuses a newer one.
+        return engine
+    engine.dispose()
+    file = find_database(url)
+    if file is None or file.stat().st_size > MAX_COPIED_BYTES:
+        raise ConfigurationError("results_url", NEEDS_MIGRATION)
+    copy = _open_upgraded_copy(file)
+    sa.event.listen(copy, "handle_error", _advise_migration)
+    return copy
+
+
+def migrate_store(url: str) -> None:
+    """Migrate the results store if an earlier version has written it. Only an upgrade may call this.
+
+    An SQLite file is first copied to ``NAME.REVISION.backup``. A read-only one stays as it is.
+    """
+    if find_read_only_database(url) is None and needs_migration(url):
+        engine = _create_engine(url)
+        _migrate(engine)
+        engine.dispose()
 
 
 def needs_migration(url: str) -> bool:
     """Return whether a database has the tables of an older version, without changing them; raises `StoreError`."""
     engine = _create_engine(url)
+    is_older = _is_older(engine)
+    engine.dispose()
+    return is_older
+
+
+def _is_older(engine: sa.Engine) -> bool:
     try:
         with engine.connect() as connection:
             revision = read_revision(connection)
     except (SQLAlchemyError, OSError) as error:
-        raise StoreError(f"results store {engine.url!r}: {error}", store=Store.RESULTS) from error
-    finally:
         engine.dispose()
+        raise StoreError(f"results store {engine.url!r}: {error}", store=Store.RESULTS) from error
     return revision is not None and revision < NEWEST_REVISION
 
 
@@ -72,7 +108,7 @@ def _is_up_to_date(engine: sa.Engine) -> bool:
 
 
 def _open_upgraded_copy(file: Path) -> sa.Engine:
-    """Return an engine for a temporary copy of a read-only file. It refuses writes, which would be lost."""
+    """Return an engine for a temporary copy of a file. It refuses writes, which would be lost."""
     folder = Path(tempfile.mkdtemp(prefix="rapid-results-"))
     engine = _create_engine(str(folder / file.name))
     weakref.finalize(engine, shutil.rmtree, folder, ignore_errors=True)
@@ -81,6 +117,11 @@ def _open_upgraded_copy(file: Path) -> sa.Engine:
     engine.dispose()
     sa.event.listen(engine, "connect", lambda connection, _record: connection.execute("PRAGMA query_only=ON"))
     return engine
+
+
+def _advise_migration(context: sa.engine.ExceptionContext) -> None:
+    if getattr(context.original_exception, "sqlite_errorcode", None) == sqlite3.SQLITE_READONLY:
+        raise ConfigurationError("results_url", NEEDS_MIGRATION)
 
 
 def _migrate(engine: sa.Engine, *, saves_copy: bool = True) -> None:
@@ -105,7 +146,7 @@ def _create_engine(url: str) -> sa.Engine:
         if parsed.drivername == "postgresql":
             parsed = parsed.set(drivername="postgresql+psycopg")
         if is_sqlite and parsed.database:
-            folder = Path(parsed.database).parent
+            folder = Path(parsed.database.removeprefix("file:")).parent
             folder.mkdir(mode=0o700, parents=True, exist_ok=True)  # The store has observers' notes.
             if file_system := find_network_type(folder):
                 log.warning(
@@ -155,6 +196,7 @@ def _connect_with_timeouts(dialect: Any, _record: Any, arguments: Any, parameter
         _use_present_login(url, parameters)
     if dialect.driver not in {"psycopg", "psycopg2"}:
         return None
+    parameters = parameters | {"application_name": name_session(parameters.get("application_name"))}
     if pooler := os.environ.get(POOLER_VARIABLE):
         try:
             parameters = _route_to_pooler(parameters, pooler)

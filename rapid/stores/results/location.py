@@ -29,12 +29,16 @@ def _name_file(url: str) -> str | None:
     return None if file in {"", ":memory:"} else file
 
 
+def find_database(url: str) -> Path | None:
+    """Return the SQLite file of a path or URL; None if it names no file that exists."""
+    name = _name_file(url)
+    return Path(name).absolute() if name is not None and Path(name).exists() else None
+
+
 def find_read_only_database(url: str) -> Path | None:
     """Return the SQLite file of a path or URL if this user cannot write to it; otherwise None."""
-    name = _name_file(url)
-    if name is None or not Path(name).exists():
+    if (file := find_database(url)) is None:
         return None
-    file = Path(name).absolute()
     is_writable = os.access(file, os.W_OK) and os.access(file.parent, os.W_OK) and "mode=ro" not in url
     return None if is_writable else file
 
@@ -56,7 +60,7 @@ def copy_database(file: Path, folder: Path) -> Path:
             with contextlib.suppress(FileNotFoundError):
                 shutil.copyfile(f"{file}-wal", f"{copy}-wal")
     except (OSError, sqlite3.Error) as error:
-        raise StoreError(f"cannot copy the read-only results store {file} to {folder}: {error}") from error
+        raise StoreError(f"cannot copy the results store {file} to {folder}: {error}") from error
     return copy
 
 

@@ -347,9 +347,9 @@ class ResultsStore(DetectorResultStore, FailureStore, CalibRegistry):
 
 
 def open_results(url: str, *, with_imported: bool = False) -> ResultsStore:
-    """Open the results store, and migrate it if an earlier version has written it.
+    """Open the results store. That of an earlier version is never changed: only ``rapid migrate`` and the roles do so.
 
-    An SQLite file is first copied to ``NAME.REVISION.backup``. If it is read-only, a temporary copy is migrated instead.
+    An earlier version's SQLite file of up to 1 GiB is read through a temporary copy, which refuses writes.
 
     Parameters
     ----------
@@ -361,7 +361,8 @@ def open_results(url: str, *, with_imported: bool = False) -> ResultsStore:
     Raises
     ------
     ConfigurationError
-        Raised if the URL names no database, or if newer software has migrated the database.
+        Raised if the URL names no database, if newer software has migrated the database, or if it needs
+        ``rapid migrate``.
     StoreError
         Raised if the database is unavailable.
     """

@@ -1,7 +1,8 @@
 """The migrations of the results store. They alone know the forms in which earlier releases stored their data.
 
 Alembic's revisions are in ``versions``, and `rapid.stores.results.migrations.upgrade` applies them. The other modules
-convert the plain JSON of one kind of document each. Alembic is imported only if a store is not up to date.
+convert the plain JSON of one kind of document each. None of them imports today's tables or models, so that a revision does
+the same in every release. Alembic is imported only if a store is not up to date.
 """
 
 from rapid.stores.results import (

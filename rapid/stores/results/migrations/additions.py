@@ -1,11 +1,19 @@
-"""Add the tables, columns and indexes that a database lacks, as today's modules define them."""
+"""Add the tables, columns and indexes that a database lacks. Versions up to 0.9.0 added some without a revision."""
 
 from collections.abc import Iterable
 
 import sqlalchemy as sa
 from alembic import op
 
-from rapid.stores.results.migrations import METADATA
+
+def make_id_column() -> sa.Column[int]:
+    """Return the column ``id``, whose values the database chooses."""
+    return sa.Column("id", sa.BigInteger().with_variant(sa.Integer, "sqlite"), primary_key=True, autoincrement=True)
+
+
+def make_camera_column() -> sa.Column[str]:
+    """Return the column ``camera``."""
+    return sa.Column("camera", sa.String(64), nullable=False)
 
 
 def list_columns(table_name: str) -> set[str]:
@@ -13,23 +21,17 @@ def list_columns(table_name: str) -> set[str]:
     return {column["name"] for column in sa.inspect(op.get_bind()).get_columns(table_name)}
 
 
-def add_tables(names: Iterable[str]) -> None:
-    """Create those of some tables that do not exist."""
-    METADATA.create_all(op.get_bind(), tables=[METADATA.tables[name] for name in names])
+def add_tables(tables: sa.MetaData) -> None:
+    """Create those of a revision's own tables that do not exist."""
+    tables.create_all(op.get_bind())
 
 
 def add_columns(table_name: str, columns: Iterable[sa.Column[object]]) -> None:
-    """Add those of some columns that a table lacks. It may have got them when an earlier revision has created it."""
+    """Add those of some columns that a table lacks."""
     existing = list_columns(table_name)
     for column in columns:
         if column.name not in existing:
             op.add_column(table_name, column)
-
-
-def add_index(table_name: str, index_name: str) -> None:
-    """Create an index unless it exists."""
-    (index,) = (index for index in METADATA.tables[table_name].indexes if index.name == index_name)
-    index.create(op.get_bind(), checkfirst=True)
 
 
 def rename_column(table_name: str, name: str, new_name: str) -> None:

@@ -1,7 +1,5 @@
 """Convert the alerts of versions up to 0.9.0, which kept their newer fields in a column ``details``."""
 
-from payloads.verdict.verdict import recall_advice
-from rapid.base.text.plain_text import collapse_whitespace
 from rapid.stores.results.migrations.progress import Document
 
 RENAMED_DETAILS = {"actions": "orders", "acknowledged_actions": "acknowledged_orders"}
@@ -28,6 +26,7 @@ def convert_alert(stored: Document, details: Document) -> Document:
     if alert.get("over_at"):
         cause, _, action = problem["text"].partition(" Action: ")
         if not action and (action := problem.get("action", "")):
-            cause = collapse_whitespace(cause.replace(action, ""))
-        problem |= {"text": recall_advice(cause, action), "action": "", "orders": []}
+            cause = " ".join(cause.replace(action, "").split())
+        text = f"{cause} The advice at the time was “{action}”" if action else cause
+        problem |= {"text": text, "action": "", "orders": []}
     return alert | {"trouble": problem}

@@ -151,5 +151,5 @@ def leaving_damaged_row(table_name: str, key: object) -> Iterator[None]:
     """Leave a row as it is if it has the form of no release. Its readers will report it."""
     try:
         yield
-    except (ValueError, TypeError, LookupError, AttributeError) as error:
+    except (ValueError, TypeError, LookupError, AttributeError, ArithmeticError) as error:
         log.warning("A damaged row was not migrated", table=table_name, key=key, error=repr(error))

@@ -25,6 +25,7 @@ from rapid.stores.results.migrations.progress import (
     read_revision,
     version_table,
 )
+from rapid.stores.results.sessions import list_other_versions
 
 STALL_TIMEOUT_S = 30.0
 """Time without any progress after which a process stops waiting for a migration."""
@@ -60,6 +61,10 @@ _alembic_lock = threading.Lock()
 """Alembic keeps the running migration in global variables."""
 
 
+class InUseError(Exception):
+    """Programs that may be roles of another version are connected to the database."""
+
+
 def upgrade(engine: sa.Engine, *, saves_copy: bool = True) -> None:
     """Create the tables of an empty database, or migrate those of an older one.
 
@@ -75,11 +80,11 @@ def upgrade(engine: sa.Engine, *, saves_copy: bool = True) -> None:
     TimeoutError
         Raised if it stays in use by another program.
     """
-    seen, deadline_s = None, time.monotonic() + STALL_TIMEOUT_S
+    seen, users, deadline_s = None, "", time.monotonic() + STALL_TIMEOUT_S
     while time.monotonic() < deadline_s:
         progress, has_worked = seen, False
         try:
-            progress = _read_checked_progress(engine)
+            progress = read_checked_progress(engine)
             if progress.revision == NEWEST_REVISION:
                 return
             if engine.dialect.name == "sqlite" and progress.revision and not progress.positions:
@@ -87,6 +92,8 @@ def upgrade(engine: sa.Engine, *, saves_copy: bool = True) -> None:
             has_worked = _take_turn(engine)
         except (DBAPIError, sqlite3.Error) as error:
             _raise_unless_busy(error, progress)
+        except InUseError as error:
+            users = f" ({error})"
 
         if has_worked or progress != seen:
             deadline_s = time.monotonic() + STALL_TIMEOUT_S
@@ -94,11 +101,13 @@ def upgrade(engine: sa.Engine, *, saves_copy: bool = True) -> None:
         if not has_worked:
             threading.Event().wait(random.uniform(0, RETRY_S))  # noqa: S311 - it only keeps waiting roles out of step
     raise TimeoutError(
-        "it cannot be upgraded while another program uses it: stop the roles of the earlier version, or let a backup end"
+        f"it cannot be upgraded while another program uses it{users}: "
+        "stop the roles of the earlier version, or let a backup end"
     )
 
 
-def _read_checked_progress(engine: sa.Engine) -> MigrationProgress:
+def read_checked_progress(engine: sa.Engine) -> MigrationProgress:
+    """Return how far a database has been migrated; raises `ConfigurationError` if this version cannot migrate it."""
     with engine.connect() as connection:
         revision = read_revision(connection)
         if revision is None or revision == NEWEST_REVISION:
@@ -180,6 +189,8 @@ def _take_postgresql_turn(connection: sa.Connection) -> bool:
     # Roles that waited for this lock would occupy all connections of a pooler.
     if not connection.scalar(sa.select(sa.func.pg_try_advisory_xact_lock(MIGRATION_LOCK))):
         return False
+    if read_revision(connection) not in {None, NEWEST_REVISION} and (sessions := list_other_versions(connection)):
+        raise InUseError(", ".join(sessions))
 
     deadlock_timeout_ms = connection.scalar(sa.text("SELECT setting FROM pg_settings WHERE name = 'deadlock_timeout'"))
     lock_timeout_ms = min(int(deadlock_timeout_ms) + LOCK_MARGIN_MS, MAX_LOCK_TIMEOUT_MS)

@@ -1,5 +1,6 @@
 """The results store of every release is migrated once, whole, and also if that is interrupted."""
 
+import ast
 import json
 import multiprocessing
 import os
@@ -9,22 +10,26 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
 from pathlib import Path
 
+import psycopg
 import pytest
 import sqlalchemy as sa
 from alembic.autogenerate import compare_metadata
 from alembic.migration import MigrationContext
 from alembic.script import ScriptDirectory
 
+from payloads.verdict.features.depth import measure_depth_mmag
+from payloads.verdict.features.models import Features
 from rapid.coordination.requests.archive import RequestArchive
 from rapid.errors import ConfigurationError, StoreError
 from rapid.stores.results import migrations
 from rapid.stores.results.damaged_rows import NOTE_METRIC
+from rapid.stores.results.engine import migrate_store
 from rapid.stores.results.migrations import METADATA, NEWEST_REVISION, progress, upgrade
 from rapid.stores.results.models import CalibState, ExposureSummary
 from rapid.stores.results.store import open_results
 from tests.compatibility.archives import COMMITS
 from tests.support.installation import CAMERA
-from tests.support.older_results import connect_directly, dump_tables, load_archived_store
+from tests.support.older_results import VERSION_0_9, connect_directly, dump_tables, load_archived_store, open_migrated
 from tests.support.postgres import empty_database
 from tests.support.waiting import TIMEOUT_S
 
@@ -54,18 +59,18 @@ def test_the_newest_revision_is_alembics_head():
 @pytest.mark.parametrize("commit", COMMITS)
 def test_the_store_of_each_release_gets_the_tables_of_a_new_one(commit, file):
     load_archived_store(file, commit)
-    with closing(open_results(file)) as results, results.engine.connect() as connection:
+    with closing(open_migrated(file)) as results, results.engine.connect() as connection:
         context = MigrationContext.configure(connection, opts={"compare_type": True})
         assert compare_metadata(context, METADATA) == []
         assert context.get_current_revision() == NEWEST_REVISION
 
 
-@pytest.mark.parametrize("commit", [COMMITS[0], COMMITS[3], COMMITS[-1]])
+@pytest.mark.parametrize("commit", [COMMITS[0], COMMITS[3], VERSION_0_9])
 def test_every_record_is_read_afterwards_and_no_result_is_rewritten(commit, url):
     load_archived_store(url, commit)
     documents = "SELECT id, CAST(document AS TEXT) FROM detector_result ORDER BY id"
     before, ((n_requests,),) = execute(url, documents), execute(url, "SELECT count(*) FROM request")
-    with closing(open_results(url)) as results:
+    with closing(open_migrated(url)) as results:
         for (text,) in execute(url, "SELECT CAST(document AS TEXT) FROM exposure_summary"):
             ExposureSummary.model_validate_json(text)
         requests = RequestArchive(results.engine).recent(CAMERA, 100)
@@ -76,9 +81,9 @@ def test_every_record_is_read_afterwards_and_no_result_is_rewritten(commit, url)
 
 
 def test_an_unconfirmed_calib_is_no_longer_called_rejected(url):
-    load_archived_store(url, f"{COMMITS[-1]}/unconfirmed_flat")
+    load_archived_store(url, f"{VERSION_0_9}/unconfirmed_flat")
     ((camera, calib_id),) = execute(url, "SELECT camera, calib_id FROM calib WHERE state = 'rejected'")
-    with closing(open_results(url)) as results:
+    with closing(open_migrated(url)) as results:
         assert results.calibs(camera, state=CalibState.REJECTED) == []
         (calib,) = results.calibs(camera, state=CalibState.UNCONFIRMED)
         assert (calib.calib_id, calib.state, calib.is_sound) == (calib_id, "unconfirmed", True)
@@ -95,14 +100,14 @@ def migrate_until_killed(url: str, n_statements: int) -> None:
         if remaining[0] == 0:
             os.kill(os.getpid(), signal.SIGKILL)
 
-    open_results(url).close()
+    open_migrated(url).close()
 
 
 @pytest.mark.slow("It starts a process for each kill.")
-@pytest.mark.parametrize("commit", [COMMITS[3], COMMITS[-1]])
+@pytest.mark.parametrize("commit", [COMMITS[3], VERSION_0_9])
 def test_a_migration_that_is_killed_again_and_again_ends_like_an_undisturbed_one(commit, url):
     load_archived_store(url, commit)
-    open_results(url).close()
+    open_migrated(url).close()
     undisturbed = dump_tables(url)
 
     load_archived_store(url, commit)
@@ -126,7 +131,7 @@ def test_roles_that_start_together_all_get_the_migrated_store(url, monkeypatch):
     monkeypatch.setattr(progress, "TRANSACTION_S", 0.0)
     load_archived_store(url, COMMITS[3])
     with ThreadPoolExecutor(4) as roles:
-        for results in list(roles.map(open_results, [url] * 4)):
+        for results in list(roles.map(open_migrated, [url] * 4)):
             with closing(results):
                 assert not any(NOTE_METRIC in summary.metrics for summary in results.summaries(CAMERA))
 
@@ -138,7 +143,7 @@ def test_damaged_rows_are_left_alone(damage, file):
     with closing(sqlite3.connect(file)) as connection, connection:
         for table in tables:
             connection.execute(f"UPDATE {table} SET document = ? WHERE rowid = 1", (damage,))  # noqa: S608
-    open_results(file).close()
+    open_migrated(file).close()
     for table in tables:
         assert execute(file, f"SELECT document FROM {table} WHERE rowid = 1") == [(damage,)]  # noqa: S608
     for (text,) in execute(file, "SELECT document FROM exposure_summary WHERE rowid > 1"):
@@ -149,7 +154,7 @@ def test_a_file_is_copied_before_it_is_migrated(file):
     load_archived_store(file)
     Path(file).chmod(0o600)
     before = dump_tables(file)
-    open_results(file).close()
+    open_migrated(file).close()
     copy = Path(f"{file}.0011.backup")
     assert dump_tables(str(copy)) == before != dump_tables(file)
     assert copy.stat().st_mode == Path(file).stat().st_mode
@@ -161,7 +166,7 @@ def test_a_file_is_not_migrated_under_a_running_system(file, monkeypatch):
     with closing(sqlite3.connect(file)) as earlier_role:
         earlier_role.execute("SELECT count(*) FROM alert").fetchall()
         with pytest.raises(StoreError, match="stop the roles of the earlier version"):
-            open_results(file)
+            open_migrated(file)
     assert execute(file, "SELECT version_num FROM alembic_version") == [("0011",)]
 
 
@@ -183,4 +188,58 @@ def test_a_read_only_server_says_what_to_do(url):
     load_archived_store(url)
     read_only = sa.make_url(url).update_query_dict({"options": "-c default_transaction_read_only=on"})
     with pytest.raises(ConfigurationError, match="run `rapid migrate`"):
-        open_results(read_only.render_as_string(hide_password=False))
+        migrate_store(read_only.render_as_string(hide_password=False))
+
+
+def test_no_revision_imports_the_tables_or_models_of_today():
+    folder = Path(migrations.__file__).parent
+    for module in set(folder.rglob("*.py")) - {folder / "__init__.py", folder / "upgrade.py"}:
+        nodes = list(ast.walk(ast.parse(module.read_text())))
+        names = [node.module for node in nodes if isinstance(node, ast.ImportFrom)]
+        names += [alias.name for node in nodes if isinstance(node, ast.Import) for alias in node.names]
+        ours = [name for name in names if name.startswith(("rapid", "payloads"))]
+        assert all(name.startswith(f"{migrations.__name__}.") for name in ours), module.name
+
+
+def test_migrated_features_have_the_depth_of_new_ones(file):
+    load_archived_store(file, f"{VERSION_0_9}/small")
+    migrate_store(file)
+    rows = execute(file, "SELECT depth_mmag, document FROM exposure_features")
+    assert len({depth_mmag for depth_mmag, _ in rows}) > 5
+    for depth_mmag, document in rows:
+        assert depth_mmag == measure_depth_mmag(Features.model_validate_json(document))
+
+
+def test_a_reader_leaves_an_older_file_as_it_is(file):
+    load_archived_store(file)
+    before = dump_tables(file)
+    with closing(open_results(file)) as results:
+        calib, *_ = results.calibs(CAMERA)
+        with pytest.raises(ConfigurationError, match="run `rapid migrate`"):
+            results.set_calib_state(CAMERA, calib.calib_id, CalibState.WITHDRAWN, author="ann")
+    assert dump_tables(file) == before
+    assert not list(Path(file).parent.glob("*.backup"))
+
+
+def test_a_reader_of_an_older_server_or_a_large_file_is_told_what_to_run(url, monkeypatch):
+    monkeypatch.setattr("rapid.stores.results.engine.MAX_COPIED_BYTES", 1000)
+    load_archived_store(url)
+    before = dump_tables(url)
+    with pytest.raises(ConfigurationError, match="run `rapid migrate`"):
+        open_results(url)
+    assert dump_tables(url) == before
+
+
+@pytest.mark.parametrize(("name", "is_role"), [("", True), ("rapid-0009", True), ("psql", False)])
+def test_a_server_is_not_migrated_under_the_roles_of_another_version(name, is_role, url, monkeypatch):
+    if not url.startswith("postgresql"):
+        pytest.skip("A file is locked instead.")
+    monkeypatch.setattr(upgrade, "STALL_TIMEOUT_S", 0.5)
+    load_archived_store(url)
+    with psycopg.connect(url, application_name=name, autocommit=True) as other:
+        if is_role:
+            with pytest.raises(StoreError, match=f"process {other.info.backend_pid} .* stop the roles of the earlier"):
+                migrate_store(url)
+        else:
+            migrate_store(url)
+    assert execute(url, "SELECT version_num FROM alembic_version") == [("0011" if is_role else NEWEST_REVISION,)]

@@ -29,6 +29,7 @@ from rapid.stores.retention.ledger import RecordingStore
 from rapid.stores.retention.models import FileCategory, KeepReason, RetentionPolicy
 from rapid.stores.retention.stored_sizes import DatabaseSize
 from tests.compatibility.archives import unpack
+from tests.support.older_results import open_migrated
 from tests.support.records import make_result, make_summary
 
 CAMERA = load_camera("LSSTCam")
@@ -499,7 +500,7 @@ def test_the_products_of_earlier_releases_expire_once_they_are_adopted(release, 
     monkeypatch.setenv("RAPID_CAMERA_PATH", str(source / "cameras"))
     policy = RetentionPolicy({FileCategory.PICTURES: 0})
     for name in (folder.name for folder in (data / "products").iterdir()):
-        results, products = open_results(str(data / "results.sqlite")), open_products(str(data / "products"))
+        results, products = open_migrated(str(data / "results.sqlite")), open_products(str(data / "products"))
         cleanup = Cleanup(load_camera(name), results, products, data / "calibs", policy)
         before = list(cleanup.survey_all(LATER + timedelta(days=36500)))
         assert {reason for survey in before for reason in survey.kept} == {KeepReason.UNRECORDED}

@@ -12,7 +12,7 @@ from rapid.outside.butler.lazy_import import daf_butler
 from rapid.stores.results import schema, silent_server, sql
 from rapid.stores.results.migrations import NEWEST_REVISION, upgrade
 from rapid.stores.results.store import open_results
-from tests.support.older_results import load_archived_store
+from tests.support.older_results import load_archived_store, open_migrated
 from tests.support.pgbouncer import serve_pgbouncer
 from tests.support.postgres import empty_database, frozen, serve_postgres
 from tests.support.records import make_result, make_summary
@@ -80,11 +80,11 @@ def test_clients_wait_in_the_queue_of_a_pooler_that_has_no_room_for_a_probe(serv
 def test_a_migration_gives_way_during_a_backup_and_succeeds_after_it(server, monkeypatch):
     monkeypatch.setattr(upgrade, "LOCK_PAUSE_S", 0.2)
     load_archived_store(server)
-    with ThreadPoolExecutor() as new_roles, psycopg.connect(server, autocommit=True) as gather:
+    with ThreadPoolExecutor() as new_roles, psycopg.connect(server, autocommit=True, application_name="psql") as gather:
         gather.execute(f"SET lock_timeout = '{TIMEOUT_S:.0f}s'")
-        with psycopg.connect(server) as backup:
+        with psycopg.connect(server, application_name="pg_dump") as backup:
             backup.execute("LOCK TABLE alert IN ACCESS SHARE MODE")  # as pg_dump does
-            starts = [new_roles.submit(open_results, server) for _ in range(3)]
+            starts = [new_roles.submit(open_migrated, server) for _ in range(3)]
             waits = wait_until(lambda: gather.execute("SELECT locktype FROM pg_locks WHERE NOT granted").fetchall())
             assert waits == [("relation",)], "the other roles wait without a transaction"
             gather.execute("SELECT count(*) FROM alert")
@@ -97,7 +97,7 @@ def test_a_migration_gives_way_during_a_backup_and_succeeds_after_it(server, mon
 
 @pytest.mark.parametrize("deadlock_timeout", ["1s", "2s"])
 def test_a_migration_interrupts_an_autovacuum(deadlock_timeout):
-    with serve_postgres() as url, psycopg.connect(url, autocommit=True) as admin:
+    with serve_postgres() as url, psycopg.connect(url, autocommit=True, application_name="psql") as admin:
         load_archived_store(url)
         for setting in ("autovacuum = on", "autovacuum_naptime = 1", f"deadlock_timeout = '{deadlock_timeout}'"):
             admin.execute(f"ALTER SYSTEM SET {setting}")
@@ -114,7 +114,7 @@ def test_a_migration_interrupts_an_autovacuum(deadlock_timeout):
         vacuums = "SELECT 1 FROM pg_stat_progress_vacuum WHERE relid = 'exposure_features'::regclass"
         wait_until(lambda: admin.execute(vacuums).fetchall())
 
-        open_results(url).close()
+        open_migrated(url).close()
         admin.execute("SELECT summary_version FROM exposure_features LIMIT 1")
 
 

@@ -3,28 +3,11 @@
 import sqlalchemy as sa
 from alembic import op
 
-from rapid.stores.results.due_schema import DueWork, mark_all_nights
-from rapid.stores.results.migrations.additions import add_columns, add_index, add_tables, rename_column
+from rapid.stores.results.migrations.additions import add_columns, add_tables
+from rapid.stores.results.migrations.common_tables import COMMON_TABLES
 
 revision = "0012"
 down_revision = "0011"
-
-TABLES = (
-    "alert",
-    "alert_delivery",
-    "alert_silence",
-    "due_summary",
-    "exposure_features",
-    "forgetting",
-    "missed_job",
-    "night_baselines",
-    "night_due",
-    "night_hindsight",
-    "night_state",
-    "observer_limit",
-    "settling_lease",
-    "written_file",
-)
 
 LAST_REPAIR = "repair of lost results"
 """The row of ``schema_addition`` that shows that version 0.7.0 or later has marked the unfinished nights."""
@@ -32,7 +15,7 @@ LAST_REPAIR = "repair of lost results"
 
 def upgrade() -> None:
     """Apply the revision."""
-    add_tables(TABLES)
+    add_tables(COMMON_TABLES)
     add_columns(
         "detector_result",
         [
@@ -45,15 +28,22 @@ def upgrade() -> None:
     add_columns("raw_contents", [sa.Column("changes", sa.JSON), sa.Column("pixel_digest", sa.String(32))])
     add_columns("night_log", [sa.Column("verdict", sa.String(16)), sa.Column("judged", sa.String(16))])
     add_columns("exposure_features", [sa.Column("target", sa.String(160)), sa.Column("summary_version", sa.Integer)])
-    add_index("raw_contents", "ix_raw_contents_pixels")
-    rename_column("exposure_features", "n_stars", "depth_mmag")  # The index is created as it is today.
-    add_index("exposure_features", "ix_exposure_features_target")
-    add_index("trend_values", "ix_trend_values_day")
+    op.create_index("ix_raw_contents_pixels", "raw_contents", ["pixel_digest"], if_not_exists=True)
+    by_target = ["camera", "run", "pipeline", "configuration", "target", "n_stars", "exposure"]
+    op.create_index("ix_exposure_features_target", "exposure_features", by_target, if_not_exists=True)
+    op.create_index("ix_trend_values_day", "trend_values", ["series", "day_obs"], if_not_exists=True)
 
     # The gather repairs what older versions have left unfinished: lost results, unfitted sweeps and missing features.
-    mark_all_nights(op.get_bind(), DueWork.HINDSIGHT if _is_repaired() else DueWork.FEATURES)
+    _mark_all_nights("hindsight" if _is_repaired() else "features")
     op.drop_table("schema_addition", if_exists=True)
     op.drop_table("sky_exposure", if_exists=True)
+
+
+def _mark_all_nights(work: str) -> None:
+    night = ("camera", "run", "day_obs")
+    nights = sa.table("night_change", *map(sa.column, night))
+    due = sa.table("night_due", *map(sa.column, (*night, "work", "exposure")))
+    op.execute(due.insert().from_select(list(due.c), sa.select(nights, sa.literal(work), sa.literal(0))))
 
 
 def _is_repaired() -> bool:

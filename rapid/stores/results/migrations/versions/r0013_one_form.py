@@ -9,7 +9,6 @@ from typing import Any
 import sqlalchemy as sa
 from alembic import op
 
-from rapid.definitions.exposure.calib_trials import REFUSED_METRIC, parse_refusals
 from rapid.stores.results.migrations.additions import drop_column, list_columns
 from rapid.stores.results.migrations.alerts import convert_alert
 from rapid.stores.results.migrations.calibs import convert_calib, is_unconfirmed_event
@@ -20,6 +19,9 @@ from rapid.stores.results.migrations.verdicts import PLAIN_VERDICT_MARK, convert
 
 revision = "0013"
 down_revision = "0012"
+
+REFUSED_METRIC = "calibs_refused"
+"""The metric that lists refused calibs, as in ``ID: REASON; ID: REASON``."""
 
 _calib = sa.table("calib", sa.column("id"), sa.column("state"))
 _event = sa.table("calib_event", *map(sa.column, ("id", "calib_id", "state", "author", "reason")))
@@ -88,6 +90,8 @@ def _fill_calib_trials(conversion: Conversion) -> None:
     has_refusals = _result.c.calib_trials.is_(None) & _RESULT_TEXT.contains(f'"{REFUSED_METRIC}"', autoescape=True)
     for row in conversion.scan(_result, ("id",), [_RESULT_TEXT], has_refusals):
         with leaving_damaged_row(_result.name, row.id):
-            if refused := parse_refusals(json.loads(row.document)["metrics"].get(REFUSED_METRIC)):
+            text = str(json.loads(row.document)["metrics"].get(REFUSED_METRIC) or "")
+            entries = (entry.partition(": ") for entry in text.split("; "))
+            if refused := {calib_id: reason for calib_id, _, reason in entries if calib_id}:
                 update = _result.update().filter_by(id=row.id).values(calib_trials={"refused": refused})
                 conversion.connection.execute(update)

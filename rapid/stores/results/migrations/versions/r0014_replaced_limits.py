@@ -3,7 +3,7 @@
 import sqlalchemy as sa
 from alembic import op
 
-from rapid.stores.results.migrations.additions import add_columns, add_tables
+from rapid.stores.results.migrations.additions import add_columns, make_camera_column, make_id_column
 
 revision = "0014"
 down_revision = "0013"
@@ -11,7 +11,14 @@ down_revision = "0013"
 
 def upgrade() -> None:
     """Apply the revision."""
-    add_tables(["undone_exclusion"])
+    op.create_table(
+        "undone_exclusion",
+        make_id_column(),
+        make_camera_column(),
+        sa.Column("detector", sa.Integer, nullable=False),
+        sa.Column("valid_from", sa.DateTime, nullable=False),
+        if_not_exists=True,
+    )
     add_columns("observer_limit", [sa.Column("replaced_from", sa.Integer)])
 
     names = ("id", "camera", "requirement", "day_obs", "ended_at", "replaced_from")

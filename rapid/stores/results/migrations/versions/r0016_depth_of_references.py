@@ -1,9 +1,12 @@
 """Sort the exposures of a field by their depth, and no longer by their number of stars."""
 
+import json
+
 import sqlalchemy as sa
 from alembic import op
 
 from rapid.stores.results.migrations.additions import rename_column
+from rapid.stores.results.migrations.depth import compute_depth_mmag
 from rapid.stores.results.migrations.progress import Conversion, leaving_damaged_row
 
 revision = "0016"
@@ -14,10 +17,6 @@ KEYS = ("camera", "run", "pipeline", "exposure")
 
 def upgrade() -> None:
     """Apply the revision."""
-    # The depth must be that which new rows get, so it is computed by their code.
-    from payloads.verdict.features.depth import measure_depth_mmag
-    from payloads.verdict.features.models import Features
-
     rename_column("exposure_features", "n_stars", "depth_mmag")
 
     table = sa.table("exposure_features", *map(sa.column, (*KEYS, "depth_mmag", "document")))
@@ -25,6 +24,6 @@ def upgrade() -> None:
     for row in conversion.scan(table, KEYS, [sa.cast(table.c.document, sa.Text)], sa.true()):
         key = dict(zip(KEYS, row, strict=False))
         with leaving_damaged_row(table.name, key):
-            depth_mmag = measure_depth_mmag(Features.model_validate_json(row[-1]))
+            depth_mmag = compute_depth_mmag(json.loads(row[-1]))
             conversion.connection.execute(table.update().filter_by(**key).values(depth_mmag=depth_mmag))
     conversion.finish()
