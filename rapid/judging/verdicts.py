@@ -154,7 +154,8 @@ def measure_features(
         return stored
 
     in_night = store.place_in_night(summary)
-    table, setup = ExposureTable(store.references_tonight(in_night)), read_setup(summary, camera)
+    setup = read_setup(summary, camera)
+    table = ExposureTable(store.references_tonight(in_night, setup.configuration))
     tonight = table.select(table.is_valid)
     of_other_pipelines = results.summaries_of_other_pipelines(summary)
     if not of_other_pipelines and in_night.run != summary.run:

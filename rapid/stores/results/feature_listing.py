@@ -5,7 +5,7 @@ few nights, and asks the database only whether they are still complete.
 """
 
 from bisect import bisect_left, insort
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 from weakref import WeakKeyDictionary
 
@@ -47,19 +47,14 @@ class NightListing:
         """Return the clock epoch of an exposure; 0 if it is not listed."""
         return self.entries.get(exposure, (0, ""))[0] // IDS_PER_EPOCH
 
-    def list_positions(self, *, without: Iterable[int]) -> list[int]:
-        """Return the sorted positions, except those of some exposures."""
+    def list_positions(self, *, without: Iterable[int] = (), configuration: str | None = None) -> list[int]:
+        """Return the sorted positions, except those of some exposures; by default in all configurations."""
         positions = self.positions.copy()
         for exposure in set(without) & self.entries.keys():
             del positions[bisect_left(positions, self.entries[exposure][0])]
-        return positions
-
-    def find_last(self, positions: Sequence[int], configuration: str) -> int | None:
-        """Return the index of the last of some positions that has a configuration; None if none has."""
-        indices = reversed(range(len(positions)))
-        return next(
-            (index for index in indices if self.entries[positions[index] % IDS_PER_EPOCH][1] == configuration), None
-        )
+        if configuration is None:
+            return positions
+        return [position for position in positions if self.entries[position % IDS_PER_EPOCH][1] == configuration]
 
     def with_entry(self, position: int, configuration: str) -> "NightListing":
         """Return the listing with a further exposure, or with a new entry for one."""

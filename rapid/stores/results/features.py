@@ -131,6 +131,11 @@ def _parse_baselines(document: str, dark_skies: DarkSkies) -> NightBaselines:
     return baselines_with_dark_sky(NightBaselines.model_validate_json(document), dict(dark_skies))
 
 
+def _list_sampled_keys(configuration: tuple[str, str] | None) -> list[str | None]:
+    """Return what is sampled for an exposure: the whole night, which is None, and its own configuration."""
+    return [None] if configuration is None else [None, configuration_key(configuration)]
+
+
 def make_selector(series: BaselineSeries, day_obs: int, exposure: int = 0) -> ExposureSummary:
     """Return an empty summary, with the fields by which `FeatureStore` selects."""
     return ExposureSummary(
@@ -169,7 +174,7 @@ class FeatureStore(SqlStore):
         self._records: dict[BaselineSeries, dict[int, Features]] = {}
         self._baselines: dict[tuple[object, ...], list[NightBaselines]] = {}
         self._clearest: dict[tuple[BaselineSeries, int, int], list[int]] = {}
-        self._samples: dict[tuple[BaselineSeries, int], WholeNightSample] = {}
+        self._samples: dict[tuple[BaselineSeries, int, str | None], WholeNightSample] = {}
         self._renewed: list[NightBaselines] = []
 
     def observer_input(self, camera: str) -> ObserverInput:
@@ -197,7 +202,7 @@ class FeatureStore(SqlStore):
         series, position = BaselineSeries.of(summary), features.clock_epoch * IDS_PER_EPOCH + summary.exposure
         listing = self._list_night(summary).with_entry(position, configuration_key(features.setup.configuration))
         self._listings[series, summary.day_obs] = listing
-        self._samples.pop((series, summary.day_obs), None)
+        self._samples.clear()
         self._records.setdefault(series, {})[summary.exposure] = features
 
     def put(self, summary: ExposureSummary, features: Features, *, with_baselines: bool = True) -> None:
@@ -261,15 +266,23 @@ class FeatureStore(SqlStore):
         query = query if pipeline is None else query.where(_FEATURES.pipeline == pipeline)
         return sorted(self._parse(camera, self._fetch(query)).values(), key=lambda record: record.position)
 
-    def tonight(self, summary: ExposureSummary, *, with_hindsight: bool = False) -> list[Features]:
-        """Return a sample of the night's earlier exposures, and ``with_hindsight`` of the later ones, oldest first."""
-        if with_hindsight:
-            return self._read_in_order(summary, self._sample_whole(summary).list_others(self._find_position(summary)))
-        return self._sample_earlier(summary, self._list_ignored(summary.camera, summary.day_obs))
+    def tonight(
+        self, summary: ExposureSummary, configuration: tuple[str, str] | None = None, *, with_hindsight: bool = False
+    ) -> list[Features]:
+        """Return a sample of the night's earlier exposures, and ``with_hindsight`` of the later ones, oldest first.
 
-    def references_tonight(self, summary: ExposureSummary) -> list[Features]:
+        Those with the exposure's ``configuration`` are also sampled by themselves.
+        """
+        if not with_hindsight:
+            return self._sample_earlier(summary, configuration, self._list_ignored(summary.camera, summary.day_obs))
+
+        position = self._find_position(summary)
+        samples = (self._sample_whole(summary, key) for key in _list_sampled_keys(configuration))
+        return self._read_ids(summary, {other for sample in samples for other in sample.list_others(position)})
+
+    def references_tonight(self, summary: ExposureSummary, configuration: tuple[str, str]) -> list[Features]:
         """Return a sample of the night's earlier exposures to whose stars an exposure may be tied, oldest first."""
-        return self._sample_earlier(summary, self._list_unfit(summary))
+        return self._sample_earlier(summary, configuration, self._list_unfit(summary))
 
     def _list_unfit(self, summary: ExposureSummary) -> frozenset[int]:
         """Return the exposures that are no references for one. If it is among them, it keeps all that it had."""
@@ -279,15 +292,20 @@ class FeatureStore(SqlStore):
     def _find_position(self, summary: ExposureSummary) -> int:
         return self.find_clock_epoch(summary) * IDS_PER_EPOCH + summary.exposure
 
-    def _sample_earlier(self, summary: ExposureSummary, left_out: Iterable[int]) -> list[Features]:
-        others = self._list_night(summary).list_positions(without=(summary.exposure, *left_out))
-        sample = sample_earlier(bisect_left(others, self._find_position(summary)))
-        return self._read_in_order(summary, [others[index] % IDS_PER_EPOCH for index in sample])
+    def _sample_earlier(
+        self, summary: ExposureSummary, configuration: tuple[str, str] | None, left_out: Collection[int]
+    ) -> list[Features]:
+        listing, position = self._list_night(summary), self._find_position(summary)
+        ids: set[int] = set()
+        for key in _list_sampled_keys(configuration):
+            others = listing.list_positions(without=(summary.exposure, *left_out), configuration=key)
+            ids.update(others[index] % IDS_PER_EPOCH for index in sample_earlier(bisect_left(others, position)))
+        return self._read_ids(summary, ids)
 
-    def _sample_whole(self, summary: ExposureSummary) -> WholeNightSample:
-        if (key := (BaselineSeries.of(summary), summary.day_obs)) not in self._samples:
+    def _sample_whole(self, summary: ExposureSummary, configuration: str | None = None) -> WholeNightSample:
+        if (key := (BaselineSeries.of(summary), summary.day_obs, configuration)) not in self._samples:
             ignored = frozenset(self._list_ignored(summary.camera, summary.day_obs))
-            positions = self._list_night(summary).positions
+            positions = self._list_night(summary).list_positions(configuration=configuration)
             self._samples[key] = WholeNightSample(positions, ignored, partial(self._read_in_order, summary))
         return self._samples[key]
 
@@ -317,7 +335,7 @@ class FeatureStore(SqlStore):
                 same_field = self._list_first_kept(_CLEAREST_SO_FAR, parameters, MAX_SAME_FIELD_EXPOSURES)
         configuration, epoch = features.setup.configuration, features.clock_epoch
         return ExposureHistory(
-            tonight=self.tonight(summary, with_hindsight=with_hindsight),
+            tonight=self.tonight(summary, configuration, with_hindsight=with_hindsight),
             nights=self.earlier_baselines(summary, configuration, epoch),
             later_nights=self.later_baselines(summary, configuration, epoch) if with_hindsight else [],
             same_field=self._read_ids(summary, same_field),
@@ -367,9 +385,8 @@ class FeatureStore(SqlStore):
     def learn(self, summary: ExposureSummary, configuration: tuple[str, str]) -> NightBaselines:
         """Return the baselines that the last exposure of a configuration has left in the summary's night."""
         listing, ignored = self._list_night(summary), self._list_ignored(summary.camera, summary.day_obs)
-        kept = listing.list_positions(without=ignored)
-        if (last := listing.find_last(kept, configuration_key(configuration))) is not None:
-            ids = [kept[index] % IDS_PER_EPOCH for index in (*sample_earlier(last), last)]
+        if kept := listing.list_positions(without=ignored, configuration=configuration_key(configuration)):
+            ids = [kept[index] % IDS_PER_EPOCH for index in (*sample_earlier(len(kept) - 1), -1)]
             if records := self._read_ids(summary, ids):
                 night = summarise_night(records, configuration)
                 return night.model_copy(update={"day_obs": summary.day_obs, "ignored": ignored})

@@ -1,14 +1,20 @@
-"""Choose the exposures of a night with which one of them is compared. Their number does not grow with the night."""
+"""Choose the exposures of a night with which one of them is compared. Their number does not grow with the night.
+
+A verdict reads two samples: one of the whole night, and one of its own filter and readout mode. Neither is regular,
+because it would alias with a cycle of filters, targets or exposure times.
+"""
 
 import math
+import random
 from bisect import bisect_left
 from collections.abc import Callable, Collection, Sequence
+from functools import lru_cache
 
 from payloads.verdict.estimators import N_LASTING_EXPOSURES
 from payloads.verdict.features.models import IDS_PER_EPOCH, Features
 
 N_NEWEST, N_SAMPLED = 40, 80
-"""A verdict reads the `N_NEWEST` nearest exposures of its night, and a sample of at most `N_SAMPLED` others."""
+"""A sample has the `N_NEWEST` nearest exposures, and at most `N_SAMPLED` others."""
 CLEARLY_SHARPER_RATIO = 0.9
 """FWHM of a night's last exposures, relative to the best lasting one before, below which they concern all others."""
 
@@ -16,6 +22,20 @@ CLEARLY_SHARPER_RATIO = 0.9
 def _choose_step(n_others: int) -> int:
     """Return the step of the even sample: a power of two, so that the same exposures stay in it as the night grows."""
     return 1 << math.ceil(math.log2(max((n_others - N_NEWEST) / N_SAMPLED, 1.0)))
+
+
+@lru_cache(maxsize=16 * N_SAMPLED)
+def _draw_from_step(step: int, number: int) -> int:
+    """Return the index of one exposure of a step. It is one of the two that a sample of half the step has."""
+    if step == 1:
+        return number
+    is_second = random.Random(f"{step} {number}").random() < 0.5  # noqa: S311 - a fixed pattern, and no secret
+    return _draw_from_step(step // 2, 2 * number + is_second)
+
+
+def _sample_evenly(n_exposures: int, step: int) -> list[int]:
+    """Return one index from each complete step."""
+    return [_draw_from_step(step, number) for number in range(n_exposures // step)]
 
 
 def sample_earlier(n_earlier: int) -> list[int]:
@@ -26,8 +46,8 @@ def sample_earlier(n_earlier: int) -> list[int]:
     >>> sample_earlier(3), len(sample_earlier(10_000)) <= N_NEWEST + N_SAMPLED + N_LASTING_EXPOSURES
     ([0, 1, 2], True)
     """
-    indices = range(n_earlier)
-    return sorted({*indices[:N_LASTING_EXPOSURES], *indices[:: _choose_step(n_earlier)], *indices[-N_NEWEST:]})
+    indices, evenly = range(n_earlier), _sample_evenly(n_earlier, _choose_step(n_earlier))
+    return sorted({*indices[:N_LASTING_EXPOSURES], *evenly, *indices[-N_NEWEST:]})
 
 
 class WholeNightSample:
@@ -39,7 +59,7 @@ class WholeNightSample:
     Parameters
     ----------
     positions
-        The sorted `Features.position` of all exposures.
+        The sorted `Features.position` of all exposures, or of those with one configuration.
     ignored
         The ids of the exposures with which nothing is compared.
     read
@@ -61,7 +81,7 @@ class WholeNightSample:
         end = len(positions) // step * step
         n_kept = bisect_left(self._positions, positions[end]) if end < len(positions) else len(self._ids)
         indices = range(n_kept)
-        evenly = {bisect_left(self._positions, position) for position in positions[:end:step]} - {n_kept}
+        evenly = {bisect_left(self._positions, positions[index]) for index in _sample_evenly(end, step)} - {n_kept}
         self._shared = sorted({*indices[:N_LASTING_EXPOSURES], *evenly, *indices[-N_LASTING_EXPOSURES:]})
         self.newest = frozenset(self._ids[n_kept:])
 

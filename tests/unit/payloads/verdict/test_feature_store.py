@@ -73,7 +73,28 @@ def test_a_long_night_is_sampled_from_its_beginning_to_its_end(results, monkeypa
     store = stored.FeatureStore(results.engine)
     summary = store_features(store, map(make_features, range(37)))
     numbers = [record.exposure_id % 100_000 for record in store.tonight(summary)]
-    assert numbers == [1, 2, 3, 4, 5, 9, 17, 25, 33, 34, 35, 36]
+    assert (numbers[:5], numbers[-4:]) == ([1, 2, 3, 4, 5], [33, 34, 35, 36])
+    assert {(number - 1) // 8 for number in numbers} == {0, 1, 2, 3, 4}
+    assert len(numbers) <= 5 + 4 + 4
+
+
+@pytest.mark.parametrize("period", [2, 3, 4, 8])
+@pytest.mark.parametrize("n_earlier", [130, 210, 700])
+def test_no_rhythm_of_observing_aliases_with_the_sample(period, n_earlier):
+    evenly = [index for index in night_sample.sample_earlier(n_earlier) if 5 <= index < n_earlier - 40]
+    assert {index % period for index in evenly} == set(range(period))
+
+
+@pytest.mark.parametrize("with_hindsight", [False, True])
+def test_a_rare_filter_of_a_long_night_is_compared_with_all_its_exposures(results, monkeypatch, with_hindsight):
+    monkeypatch.setattr(night_sample, "N_NEWEST", 2)
+    monkeypatch.setattr(night_sample, "N_SAMPLED", 4)
+    records = [make_features(index, setup={"physical_filter": "R" if index % 8 else "Ha"}) for index in range(41)]
+    store = stored.FeatureStore(results.engine)
+    summary = store_features(store, records)
+
+    history = store.history(summary, records[-1], with_hindsight=with_hindsight)
+    assert [record for record in history.tonight if record.setup.physical_filter == "Ha"] == records[:-1:8]
 
 
 def test_a_damaged_record_is_left_out(results):
