@@ -1,5 +1,6 @@
 """`rapid campaign`: reprocess whole nights at low priority, and store the results under a new run name."""
 
+import contextlib
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated, Any
 
@@ -12,7 +13,7 @@ from rapid.base.text.site_files import read_word_list
 from rapid.cli.exposure_names import resolve_exposures
 from rapid.cli.model_options import add_model_options, select_fields
 from rapid.cli.options import AsJson, CameraName, DataFolderOption, RawsOption, Timeout, WaitOption
-from rapid.cli.output import print_json, print_list, print_result
+from rapid.cli.output import print_json, print_list, print_note, print_result
 from rapid.cli.output_files import ForceOption, write_output
 from rapid.cli.request import (
     EXIT_NOT_DONE,
@@ -36,7 +37,8 @@ from rapid.coordination.requests.campaigns import CampaignSelection
 from rapid.coordination.requests.models import RequestRecord, RequestSpec, RequestState
 from rapid.coordination.requests.store import record_to_json
 from rapid.definitions.exposure.identifier_parsing import parse_exposures
-from rapid.errors import ConfigurationError
+from rapid.definitions.pipeline.models import base_pipeline_name
+from rapid.errors import ConfigurationError, RapidError
 
 if TYPE_CHECKING:
     from rapid.coordination.campaign.missing_results import MissingResultsReport
@@ -59,6 +61,7 @@ NightsOption = Annotated[list[str], typer.Option("--night", "-n", help="Night or
     CampaignSelection,
     "where",
     "exclude",
+    "outdated",
     of="--source-run",
     holes="--missing",
     exposures="--exposure -e",
@@ -95,6 +98,7 @@ def start(
         config=parse_payload_config(config or []),
         **select_fields(RequestSpec, options),
     )
+    _compare_code_with_workers(stores, spec.pipeline)
     _wait_and_print(stores.client, stores.client.submit(spec).ticket, wait=wait, timeout_s=timeout, as_json=as_json)
 
 
@@ -111,6 +115,7 @@ def resume(
     Example: rapid campaign resume newpsf --wait
     """
     spec = make_resume_request(find_campaign(RequestArchive(stores.results.engine), stores.camera.name, run))
+    _compare_code_with_workers(stores, spec.pipeline)
     _wait_and_print(stores.client, stores.client.submit(spec).ticket, wait=wait, timeout_s=timeout, as_json=as_json)
 
 
@@ -161,6 +166,26 @@ def _read_ids(path: Path | None) -> list[str]:
     return items
 
 
+def _compare_code_with_workers(stores: Stores, pipeline_name: str | None) -> None:
+    """Say so if the workers would run other code than this command finds, as after an edit without a restart."""
+    from rapid.coordination.health.reports import read_present_code
+    from rapid.definitions.pipeline.store import default_pipeline_registry
+    from rapid.worker.registry import describe_code
+
+    registry, changes = default_pipeline_registry(), []
+    for stage, codes in stores.job_queue.execute(read_present_code).items():
+        pipeline = registry.get(stage)
+        if pipeline is not None and pipeline_name in {None, base_pipeline_name(stage) or stage}:
+            with contextlib.suppress(RapidError):  # A payload need not be installed where the command runs.
+                own = describe_code(pipeline, stores.camera.raw_format)
+                changes += [change for code in codes for change in code.list_changes(own)]
+    if changes:
+        print_note(
+            f"the campaign runs the workers' code, which differs from that here: {', '.join(dict.fromkeys(changes))}. "
+            "To run this code, cancel it, install the code for the workers, restart them, and start another campaign"
+        )
+
+
 def _wait_and_print(client: RapidClient, request_id: str, *, wait: bool, timeout_s: float, as_json: bool) -> None:
     record = wait_for_request(client, request_id, should_wait=wait, timeout_s=timeout_s, as_json=as_json)
     print_json(record_to_json(record)) if as_json else print(_format_details(record))
@@ -185,6 +210,7 @@ def _format_details(record: RequestRecord) -> str:
         lines.append(
             f"  {result.n_done} of {pluralize(result.n_exposures, 'exposure')} done, {pluralize(result.n_results, 'result')}, {pluralize(result.n_failed, 'detector')} without a result"
         )
+        lines += [f"  {note}" for note in (record.answer.notes if record.answer else ())]
         if result.n_before:
             lines.append(f"  {result.n_before} were already done")
         lines += [f"  {location}: {reason}" for location, reason in list(result.not_done.items())[:MAX_LINES_SHOWN]]

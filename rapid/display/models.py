@@ -160,6 +160,9 @@ class ExposureView(NoExtraFieldsModel):
         default_factory=list,
         description="Newest summary of each pipeline, without detectors, which are in `detectors`.",
     )
+    outdated: str = Field(
+        default="", description="A sentence if its code, its settings or its data have changed since."
+    )
 
 
 class BackendHealth(NoExtraFieldsModel):

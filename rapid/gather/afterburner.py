@@ -11,7 +11,7 @@ from payloads.focal_plane.statistics import focal_plane_metrics
 from rapid.gather.additions import add_to_published
 from rapid.stores.products.store import ProductsStore
 from rapid.stores.results.models import DetectorResult, ExposureSummary, Scalar
-from rapid.stores.results.provenance import collect_afterburners
+from rapid.stores.results.provenance import collect_afterburners, collect_code
 from rapid.stores.results.store import ResultsStore
 
 
@@ -33,4 +33,6 @@ def add_afterburner(summary: ExposureSummary, results: ResultsStore, products: P
     if not n_afterburned:
         return None
     additions = {"n_afterburned": n_afterburned, "afterburners": collect_afterburners(summarised_results)}
-    return add_to_published(summary, results, products, metrics=metrics, **additions)
+    return add_to_published(
+        summary, results, products, metrics=metrics, code=collect_code(summarised_results), **additions
+    )

@@ -18,7 +18,9 @@ from rapid.base.runtime.tasks import cancel, run_unless_set, wait_for_first
 from rapid.coordination.health.findings import MIN_FAILING_S
 from rapid.coordination.health.self_check import MAX_FAILURE_GAP_S, SelfCheck
 from rapid.definitions.camera.store import load_camera
+from rapid.definitions.pipeline.code import name_focal_plane_stage
 from rapid.definitions.pipeline.models import base_pipeline_name
+from rapid.definitions.pipeline.store import default_pipeline_registry
 from rapid.errors import LeaseLostError, RapidError, Retry, StoreError
 from rapid.gather.afterburner import add_afterburner
 from rapid.gather.decide import is_waiting_for_raws
@@ -111,6 +113,8 @@ class Gatherer:
         self._lease_ms = lease_ms
         self._requirements = requirements
         self._self_check = self_check or SelfCheck()
+        names = default_pipeline_registry().names
+        self._self_check.code = {name_focal_plane_stage(name): self._summary_maker.code for name in names}
         self._errors = StageProgress(Stage.SUMMARIES, silence_s=MAX_FAILURE_GAP_S)
         self._has_made_summary = False
         self._plugin_time_s = sum(step.time_limit_s for step in steps if isinstance(step, PluginStep))

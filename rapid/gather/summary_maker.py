@@ -18,18 +18,20 @@ from rapid.base.runtime.plugins import GATHER_STEPS, list_entry_points
 from rapid.definitions.camera.readout_modes import camera_in_mode
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.exposure.models import ImageType
+from rapid.definitions.pipeline.code import Code, name_focal_plane_stage
 from rapid.errors import RapidError, Retry
 from rapid.gather.additions import copy_products
 from rapid.gather.afterburner import add_afterburner
 from rapid.gather.decide import summarise
 from rapid.gather.kept_results import find_unchanged, keep_marks, keep_results
 from rapid.gather.mosaics import add_mosaics, add_pending_mosaics, is_slow_to_draw
+from rapid.gather.plugin_steps import describe_steps
 from rapid.gather.verdict import add_verdict
 from rapid.job_queue.models import PROMPT, GatherJob
 from rapid.stores.products.naming import summary_key
 from rapid.stores.products.store import ProductsStore
 from rapid.stores.results.afterburner import without_afterburner
-from rapid.stores.results.due_batches import DueBatchStore, due_summary
+from rapid.stores.results.due_jobs import DueJobStore
 from rapid.stores.results.models import DetectorResult, ExposureSummary
 from rapid.stores.results.provenance import describe_mixture, summarise_provenance
 from rapid.stores.results.recent_results import RecentResults
@@ -76,9 +78,10 @@ class SummaryMaker:
     ) -> None:
         self._results = results
         self.recent_results = RecentResults(results.engine)
-        self._due = DueBatchStore(results.engine)
+        self._due = DueJobStore(results.engine)
         self._products = RecordingStore(products, results.engine)
         self._steps = steps
+        self.code = describe_steps(steps)
         self._pairing_steps = pairing_steps
         self._requirements = requirements
         self._draws_mosaics = draws_mosaics
@@ -89,9 +92,9 @@ class SummaryMaker:
         """Make and store one version of a summary. If its mosaics are pending, call `draw_pending_mosaics` later."""
         start_s = time.perf_counter()
         summary = summarise(gather_job.model_copy(update={"results": {}}), run=gather_job.batch.run)
-        marks = self._due.list_marks_of(summary) if summary.version > 1 else []
+        marks = self._due.list_result_marks(summary) if summary.version > 1 else []
         summary = self._summarise_stored(gather_job, summary, start_s=start_s)
-        self._due.clear(due_summary, marks)
+        self._due.replace(marks)
         return summary
 
     def _summarise_stored(self, gather_job: GatherJob, summary: ExposureSummary, *, start_s: float) -> ExposureSummary:
@@ -143,7 +146,7 @@ class SummaryMaker:
         add_verdict(
             summary, self.recent_results, detector_results, requirements=self._requirements, is_deferred=is_deferred
         )
-        _add_provenance(summary, detector_results, start_s=start_s)
+        _add_provenance(summary, detector_results, self.code, start_s=start_s)
 
         # Store the database row first. The results store refuses it if another gather has taken over the lease, and the
         # exception then keeps this process from writing the JSON document too.
@@ -230,7 +233,9 @@ class SummaryMaker:
         summary.metrics |= sky_brightness(summary.metrics, summary.info, pixel_scale_arcsec=camera.pixel_scale_arcsec)
 
 
-def _add_provenance(summary: ExposureSummary, detector_results: Iterable[DetectorResult], *, start_s: float) -> None:
+def _add_provenance(
+    summary: ExposureSummary, detector_results: Iterable[DetectorResult], code: Code, *, start_s: float
+) -> None:
     """Record when, how fast and from what a summary was made."""
     timings = summary.timings | {"total_s": time.perf_counter() - start_s}
     summary.timings = {name: round(value, 4) for name, value in timings.items()}
@@ -241,5 +246,7 @@ def _add_provenance(summary: ExposureSummary, detector_results: Iterable[Detecto
         software_version=rapid.__version__,
         host=socket.gethostname(),
     )
+    if code.steps:
+        summary.provenance.code[name_focal_plane_stage(summary.pipeline)] = [code]
     if note := describe_mixture(summary.provenance):
         summary.metrics["configuration_note"] = note

@@ -13,16 +13,26 @@ from typing import Any
 import structlog
 
 from rapid.base.runtime.lru_cache import LruCache
+from rapid.base.runtime.mappings import drop_keys
 from rapid.definitions.camera.models import Camera
-from rapid.definitions.pipeline.models import Pipeline, PipelineRegistry
+from rapid.definitions.pipeline.models import Pipeline
 from rapid.definitions.pipeline_kinds import JobKind
+from rapid.head.batch_specs import make_batch_spec
 from rapid.job_queue.client import AsyncJobQueue
-from rapid.job_queue.models import BatchKey, BatchSpec, Event, EventKind, PostReceipt, Priority
+from rapid.job_queue.models import PROMPT, BatchKey, BatchSpec, Event, EventKind, PostReceipt, Priority
 from rapid.job_queue.redo import RedoSkipped, redo, remove_outdated_batch
 from rapid.job_queue.replies import EXPIRED_CODE
-from rapid.stores.exclusions.decide import ExcludedComponents, merge_config
+from rapid.stores.exclusions.decide import ExcludedComponents
 from rapid.stores.exclusions.store import ExclusionStore
-from rapid.stores.results.models import UNSETTLED, DetectorResult, DetectorState, ExposureSummary, Scalar
+from rapid.stores.results.models import (
+    SET_ASIDE_KEY,
+    UNSETTLED,
+    DetectorResult,
+    DetectorState,
+    DetectorStatus,
+    ExposureSummary,
+    Scalar,
+)
 from rapid.stores.results.provenance import format_detector_ranges
 from rapid.stores.results.store import ResultsStore
 
@@ -51,6 +61,11 @@ class StoredBatch:
     def begin(self) -> datetime | None:
         """Start of the exposure [TAI]."""
         return self.summary.metadata.begin if self.summary else None
+
+    @property
+    def set_aside(self) -> frozenset[int]:
+        """The detectors whose results do not count, because they were excluded afterwards."""
+        return self.summary.set_aside if self.summary else frozenset()
 
     @property
     def physical_filter(self) -> str | None:
@@ -155,28 +170,17 @@ class BatchTracker:
         """Requeue detectors whose jobs have ended, at low priority; return their number, or why none was queued."""
         return await self.job_queue.execute(redo, key, raws)
 
-    async def repeat(self, key: BatchKey, raws: dict[int, str], pipelines: PipelineRegistry) -> bool:
-        """Requeue some detectors, also if their batch has expired. Return False if that must wait for a job or a summary."""
-        n_queued = await self.redo(key, raws)
-        if n_queued is not RedoSkipped.BATCH_NOT_FOUND:
-            return n_queued is not RedoSkipped.SUMMARY_IN_PROGRESS and n_queued > 0
-
-        stored_batch, pipeline = await self.load_stored(key), pipelines.get(key.pipeline)
-        if stored_batch.summary and pipeline:
-            await self.enqueue_again(key, pipeline, stored_batch, raws=raws)
-        return True
-
     async def enqueue_again(
         self,
         key: BatchKey,
         pipeline: Pipeline,
-        stored_batch: StoredBatch,
+        stored: StoredBatch,
         *,
         raws: dict[int, str],
-        config: Mapping[str, dict[str, Any]] | None = None,
-        control: Mapping[str, Any] | None = None,
+        config: Mapping[str, dict[str, Any]],
+        min_version: int = 0,
     ) -> None:
-        """Enqueue a stored batch again that is no longer in Redis, at low priority. Only the given detectors are run.
+        """Enqueue a summarised batch again that is not in Redis, as backlog. The night's own get today's exclusions.
 
         Parameters
         ----------
@@ -184,46 +188,68 @@ class BatchTracker:
             Raw URIs of the detectors to process again, by detector. Without any, only the summary is made again.
         config
             The payload settings that the batch's run overrides.
-        control
-            Entries to add to the batch's record of the operator's control settings.
+        min_version
+            The last version of a summary that the batch has begun before it was removed from Redis.
         """
-        summary = stored_batch.summary
-        statuses = dict(summary.detectors) if summary else {}
-        unchanged_detectors = stored_batch.results.keys() - raws.keys()
+        if key.run == PROMPT and not key.is_build and stored.begin is not None:
+            stored = await asyncio.to_thread(self._apply_exclusions, stored)
+        summary = stored.summary
+        assert summary is not None  # noqa: S101 - a batch without a summary is enqueued when its raws are found
+
+        raws = drop_keys(raws, stored.set_aside)
+        unchanged_detectors = stored.results.keys() - raws.keys() - stored.set_aside
         reasons_by_state: dict[DetectorState, dict[int, str]] = {}
-        for detector, status in statuses.items():
-            if detector not in stored_batch.results.keys() | raws.keys() and status.state not in UNSETTLED:
+        for detector, status in summary.detectors.items():
+            if detector not in unchanged_detectors | raws.keys() and status.state not in UNSETTLED:
                 reasons_by_state.setdefault(status.state, {})[detector] = status.reason or ""
         if deferred := reasons_by_state.get(DetectorState.SUPERSEDED):  # Their jobs are gone with the batch.
             reasons_by_state[DetectorState.SUPERSEDED] = dict.fromkeys(deferred, EXPIRED_CODE)
-        exclusions = await self.excluded_at(stored_batch.begin)
-        repeated = (result for detector, result in stored_batch.results.items() if detector in raws)
+        repeated = (result for detector, result in stored.results.items() if detector in raws)
         inputs = {exposure_id for result in repeated for exposure_id in result.provenance.inputs}
-        time_limit_ms = int(pipeline.time_limit_s * 1000)
-        spec = BatchSpec(
-            key=key,
+        spec = make_batch_spec(
+            key,
+            pipeline,
             camera=self.camera.name,
-            image_type=(summary or next(iter(stored_batch.results.values()))).image_type,
-            expected=frozenset(raws).union(unchanged_detectors, statuses),
+            image_type=summary.image_type,
+            expected=frozenset(raws).union(unchanged_detectors, summary.detectors),
             raws=raws,
             excluded=reasons_by_state.get(DetectorState.EXCLUDED, {}),
             priority=Priority.BACKLOG,
-            pool=pipeline.pool,
-            info=dict(summary.info) if summary else {},
-            config=merge_config(exclusions.config_for(pipeline), dict(config or {})),
+            info=summary.info,
+            config=config,
             inputs=tuple(sorted(inputs)),
-            control={**(summary.control if summary else {}), **(control or {})},
-            finished=stored_batch.select_metrics(unchanged_detectors),
-            version=stored_batch.version,
+            control=summary.control,
+            finished=stored.select_metrics(unchanged_detectors),
+            version=max(stored.version, min_version),
             summary_finished=0,
-            time_limit_ms=time_limit_ms,
             gather_timeout_ms=REQUEUED_GATHER_TIMEOUT_MS,
             regather_timeout_ms=REQUEUED_GATHER_TIMEOUT_MS,
-            deadline_ms=max(4 * time_limit_ms, 2 * REQUEUED_GATHER_TIMEOUT_MS),
+            deadline_ms=max(int(4000 * pipeline.time_limit_s), 2 * REQUEUED_GATHER_TIMEOUT_MS),
         )
         await self.enqueue(spec)
         for state in reasons_by_state.keys() - {DetectorState.EXCLUDED, DetectorState.FINISHED}:
             await self.job_queue.settle(key, state, reasons_by_state[state])
+
+    def _apply_exclusions(self, stored: StoredBatch) -> StoredBatch:
+        """Return a batch whose summary has the exclusions that cover its exposure now."""
+        if (summary := stored.summary) is None:
+            return stored
+        excluded = self._exclusions.find_excluded(self.camera, stored.begin)
+        reasons = excluded.among(summary.detectors)
+        statuses = {
+            detector: status
+            for detector, status in summary.detectors.items()
+            if status.state is not DetectorState.EXCLUDED
+            or status.reason not in self._exclusions.list_descriptions(self.camera.name, detector)
+        }
+        statuses |= {
+            number: DetectorStatus(state=DetectorState.EXCLUDED, reason=why) for number, why in reasons.items()
+        }
+        control = drop_keys(summary.control, {SET_ASIDE_KEY})
+        if set_aside := sorted(reasons.keys() & stored.results.keys()):
+            control[SET_ASIDE_KEY] = set_aside
+        changes = {"detectors": statuses, "info": excluded.enter_into(summary.info), "control": control}
+        return StoredBatch(stored.results, summary.model_copy(update=changes))
 
     async def forget_failures(self, key: BatchKey, detectors: Iterable[int]) -> None:
         """Remove the stored failures of detectors that are processed again."""

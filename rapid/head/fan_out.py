@@ -1,6 +1,6 @@
 """Add each arriving raw to its exposure, and enqueue the exposures' jobs, newest exposure first.
 
-`decide`, `batch_plans` and `batch_specs` decide, and `exposures` holds the state. An unusable raw, message or exposure
+`decide`, `batch_plans` and `exposure_to_post` decide, and `exposures` holds the state. An unusable raw, message or exposure
 is quarantined with the reason, and all others continue. While a store is unavailable, exposures wait. The work ends only
 when another head has become the leader (`RefusedError`).
 """
@@ -28,12 +28,12 @@ from rapid.errors import BadRecordError, RapidError, RawError, RefusedError, Sto
 from rapid.head.admission import RawAdmission
 from rapid.head.arrival_queue import MAX_WAITING_RAWS, ArrivalQueue, HeadSource
 from rapid.head.batch_plans import BatchPlan, plan_batches
-from rapid.head.batch_specs import ExposureToPost
 from rapid.head.batch_tracker import BatchTracker, StoredBatch
 from rapid.head.camera_clock import CameraClock, get_modification_time
 from rapid.head.chooser import ProcessingChooser
 from rapid.head.corrections import Corrections
 from rapid.head.decide import ProcessingChoice
+from rapid.head.exposure_to_post import ExposureToPost
 from rapid.head.exposures import ArrivingExposure, RecentExposures
 from rapid.head.metrics import HeadMetrics
 from rapid.head.quarantine import Quarantine

@@ -5,7 +5,8 @@ A pool is a group of workers that runs certain pipelines. A payload is one step 
 
 from collections.abc import Collection, Iterable
 
-from rapid.definitions.pipeline.models import PipelineRegistry
+from rapid.base.runtime.plugins import PAYLOADS, is_packaged
+from rapid.definitions.pipeline.models import AFTERBURNER_SUFFIX, PipelineRegistry
 
 GENERAL_POOLS = frozenset({"science", "build"})
 """Pools that general workers serve. Any other pool gets dedicated workers."""
@@ -51,3 +52,21 @@ def select_pipelines_to_preload(
         if pipeline.pool in pools and not (pipeline.builds or pipeline.verifies) and not payloads <= seen_payloads:
             seen_payloads |= payloads
             yield pipeline.name
+
+
+def select_pipelines_to_describe(
+    pipeline_registry: PipelineRegistry, *, camera: str, pools: Collection[str]
+) -> list[str]:
+    """Return the pipelines and afterburners whose code the workers of some pools report.
+
+    These are the camera's own, and those with another package's payloads, which requests and campaigns may name.
+    """
+    of_camera = pipeline_registry.for_camera(camera)
+    stages = (stage for pipeline in pipeline_registry.pipelines for stage in (pipeline, pipeline.after) if stage)
+    names = {name for pipeline in of_camera for name in (pipeline.name, pipeline.name + AFTERBURNER_SUFFIX)}
+    return [
+        stage.name
+        for stage in stages
+        if stage.pool in pools
+        if stage.name in names or not all(is_packaged(PAYLOADS, step.payload) for step in stage.steps)
+    ]

@@ -235,7 +235,7 @@ async def run_worker(settings: RoleSettings, stop: asyncio.Event | None = None) 
 
 async def _run_worker(settings: RoleSettings, stop: asyncio.Event, role: StartingRole) -> None:
     from rapid.definitions.patterns.worker_pinning import pinned_detectors
-    from rapid.system.pools import select_pipelines_to_preload
+    from rapid.system.pools import select_pipelines_to_describe, select_pipelines_to_preload
     from rapid.worker.fitness import hand_over_pins
     from rapid.worker.messages import ChildSettings
     from rapid.worker.role import Worker
@@ -268,6 +268,9 @@ async def _run_worker(settings: RoleSettings, stop: asyncio.Event, role: Startin
         camera=camera.name,
         pipelines_to_preload=list(
             select_pipelines_to_preload(default_pipeline_registry(), camera=camera.name, pools=spec.pools)
+        ),
+        pipelines_to_describe=select_pipelines_to_describe(
+            default_pipeline_registry(), camera=camera.name, pools=spec.pools
         ),
     )
     await open_with_retries(job_queue.wait_until_usable, stop)

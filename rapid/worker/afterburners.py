@@ -11,6 +11,7 @@ from rapid.definitions.pipeline.models import Pipeline, base_pipeline_name
 from rapid.errors import PayloadRetryError
 from rapid.job_queue.models import PROMPT, Job
 from rapid.stores.calibs.store import CalibStore, PinnedCalibs
+from rapid.stores.exclusions.decide import split_excluded_amps
 from rapid.stores.results.models import DetectorResult
 from rapid.stores.results.store import ResultsStore
 from rapid.worker.messages import ChildReply
@@ -37,6 +38,7 @@ class AfterburnerJobs:
         calibs = PinnedCalibs(self.calibs, self.results, job.camera, base.provenance.calibs)
 
         prepared = self.runner.prepare(raw, pipeline=pipeline, camera=camera, calibs=calibs)
+        prepared.frame.excluded_amps = _find_excluded_amps(job, base)
         run = run_afterburner(self.runner, prepared, run_label=job.batch.run)
         if run.result.raw_revision == base.raw_revision:  # Its file may have been solved or compressed since.
             run.result.provenance.raw_sha256 = base.provenance.raw_sha256
@@ -53,6 +55,16 @@ class AfterburnerJobs:
             message = f"no {pipeline} of exposure {job.batch.exposure_id} detector {job.detector} to add to"
             raise PayloadRetryError(message, exposure=job.batch.exposure_id, detector=job.detector)
         return base_results[0]
+
+
+def _find_excluded_amps(job: Job, base: DetectorResult) -> dict[str, str]:
+    """Return the amps that were masked in a result. It may have been made again since the afterburner was enqueued."""
+    _, reasons = split_excluded_amps(job.config, base.detector_name)
+    return (
+        {amp: reasons.get(amp, "excluded") for amp in base.provenance.excluded_amps}
+        if base.provenance.code
+        else reasons
+    )
 
 
 def run_afterburner(runner: PipelineRunner, prepared: PreparedRun, *, run_label: str = PROMPT) -> PipelineRun:

@@ -46,6 +46,7 @@ from rapid.errors import (
 )
 from rapid.job_queue.models import PROMPT, Job
 from rapid.stores.calibs.store import CalibCache, CalibStore, FrameCalibs
+from rapid.stores.exclusions.decide import split_excluded_amps
 from rapid.stores.products.store import ProductsStore, open_products
 from rapid.stores.results.engine import limit_postgresql_waits
 from rapid.stores.results.store import ResultsStore, open_results
@@ -111,7 +112,13 @@ class ChildWorker:
 
     def _process_raw(self, job: Job, pipeline: Pipeline, camera: Camera) -> ChildReply:
         raw = self._raws.read(job, camera)
-        run = self.runner.run(raw, pipeline=pipeline, camera=camera, run_label=job.batch.run)
+        run = self.runner.run(
+            raw,
+            pipeline=pipeline,
+            camera=camera,
+            run_label=job.batch.run,
+            get_excluded_amps=lambda info: split_excluded_amps(job.config, info.detector_name)[1],
+        )
         if job.batch.run == PROMPT:
             check_grade_is_kept(run.result, partial(self._raws.find_stored_results, job))
         self._writer.write(run)
@@ -140,6 +147,9 @@ class ChildWorker:
             with contextlib.suppress(RapidError):
                 camera = load_camera(settings.camera)
                 reply.definitions |= {} if settings.is_temporary else describe_definitions(camera, pipelines)
+                for name in settings.pipelines_to_describe:
+                    with contextlib.suppress(RapidError):
+                        reply.code[name] = self.runner.describe_code(load_pipeline(name), camera)
         return reply
 
 
@@ -166,10 +176,11 @@ def _export_to_payloads(settings: ChildSettings) -> None:
 
 def _load_configured_pipeline(job: Job) -> Pipeline:
     pipeline = load_pipeline(job.batch.pipeline)
-    if not job.config:
+    config, _ = split_excluded_amps(job.config, "")  # They are an input of each job, and no setting of its pipeline.
+    if not config:
         return pipeline
     try:
-        return pipeline.with_config(job.config)
+        return pipeline.with_config(config)
     except KeyError as error:
         message = f"pipeline {pipeline.name} has no payload {error.args[0]}"
         raise PayloadError(message, pipeline=pipeline.name) from error

@@ -44,6 +44,7 @@ class WorkerFitness:
         """Record the definitions of the present child, and which pipelines it can build."""
         if (child := self._children.active) is not None:
             self._self_check.definitions = child.greeting.definitions
+            self._self_check.code = child.greeting.code
             for name, error in child.greeting.build_errors.items():
                 self._self_check.record(f"pipeline {name}", error)
 

@@ -6,6 +6,7 @@ from typing import Any, Literal
 
 from pydantic import Field
 
+from rapid.definitions.pipeline.code import Code
 from rapid.documents import NoExtraFieldsModel
 from rapid.errors import RapidError, Retry, StoreError
 from rapid.stores.results.models import DetectorResult
@@ -43,6 +44,9 @@ class ChildSettings(NoExtraFieldsModel):
     pipelines_to_preload: list[str] = Field(
         default_factory=list, description="Pipelines whose payloads to load before the first job."
     )
+    pipelines_to_describe: list[str] = Field(
+        default_factory=list, description="Pipelines whose code to report, so that outdated results can be found."
+    )
     is_temporary: bool = Field(
         default=False, description="Whether the stores are deleted after the run, so that nothing needs a checksum."
     )
@@ -72,6 +76,7 @@ class ChildReply(NoExtraFieldsModel):
 
     ready: bool = False
     definitions: dict[str, str] = Field(default_factory=dict, description="When it is ready: what decides its results.")
+    code: dict[str, Code] = Field(default_factory=dict, description="When it is ready: the code of each pipeline.")
     build_errors: dict[str, str] = Field(
         default_factory=dict, description="When it is ready: why each pipeline cannot be built; empty if it can."
     )

@@ -9,12 +9,14 @@ from typing import TYPE_CHECKING, Any
 
 from pydantic import ValidationError
 
-from rapid.base.runtime.plugins import PAYLOADS, list_entry_points
+from rapid.base.runtime.iterables import group_by
+from rapid.base.runtime.plugins import FORMATS, PAYLOADS, describe_package, list_entry_points
 from rapid.base.text.checksums import sha256_hex
 from rapid.base.text.known_names import find_closest
 from rapid.base.text.typed_values import find_misreading
 from rapid.definitions.calib_kinds import CALIB_KINDS
 from rapid.definitions.camera.store import list_cameras
+from rapid.definitions.pipeline.code import Code, make_settings_checksum
 from rapid.definitions.pipeline.models import Pipeline, PipelineRegistry, Step
 from rapid.definitions.pipeline.store import find_payload
 from rapid.errors import ConfigurationError
@@ -110,6 +112,19 @@ def resolved_hash(pipeline: Pipeline) -> str:
     """
     text = json.dumps([pipeline.name, pipeline.version, pipeline.builds, resolved_steps(pipeline)], sort_keys=True)
     return sha256_hex(text)
+
+
+def describe_code(pipeline: Pipeline, raw_format: str = "") -> Code:
+    """Return the code and the settings of a pipeline as it is defined, with the package that reads a format of raws."""
+    steps = resolved_steps(pipeline.as_defined)
+    plugins = [(FORMATS, raw_format), *((PAYLOADS, step["payload"]) for step in steps)]
+    configs = group_by(steps, lambda step: step["payload"])  # A pipeline may run a payload twice.
+    return Code(
+        version=pipeline.version,
+        steps={step["payload"]: str(step["version"]) for step in steps},
+        settings={name: make_settings_checksum([step["config"] for step in runs]) for name, runs in configs.items()},
+        packages={name: version for plugin in plugins for name, version in describe_package(*plugin).items()},
+    )
 
 
 def check_pipelines(pipelines: PipelineRegistry, *, trusted: PipelineRegistry | None = None) -> None:

@@ -29,7 +29,7 @@ from rapid.errors import LeaseLostError, RapidError, Retry, StoreError
 from rapid.job_queue.client import AsyncJobQueue
 from rapid.job_queue.models import PROMPT, Job, Priority, WorkerMode, WorkerSpec
 from rapid.stores.results.afterburner import AfterburnerMergeError
-from rapid.stores.results.due_batches import DueBatchStore
+from rapid.stores.results.due_jobs import DueJobStore
 from rapid.stores.results.models import DetectorResult
 from rapid.stores.results.store import ResultsStore
 from rapid.worker.children import PayloadChildren
@@ -323,13 +323,13 @@ class Worker:
         is_missed = error.get("code") in {RawGoneError.code, RawRemovedError.code} and "raw_uri" in error
         if is_missed and state != "queued" and job.batch.run == PROMPT:
             await asyncio.to_thread(
-                DueBatchStore(self._results.engine).put_missed_job,
-                camera=job.camera,
+                DueJobStore(self._results.engine).put_missing_raw,
+                job.camera,
+                job.raw_uri,
                 exposure=job.batch.exposure_id,
                 run=job.batch.run,
                 pipeline=job.batch.pipeline,
                 detector=job.detector,
-                raw_uri=job.raw_uri,
             )
 
         if error.get("retry") == Retry.IGNORE:

@@ -29,12 +29,13 @@ from rapid.definitions.exposure.formats import FitsFormat, choose_format
 from rapid.definitions.exposure.models import ExposureInfo, ImageType
 from rapid.definitions.exposure.naming import parse_raw_name
 from rapid.definitions.metric_values import convert_metrics
+from rapid.definitions.pipeline.code import Code
 from rapid.definitions.pipeline.models import Pipeline, PipelineRegistry
 from rapid.definitions.pipeline.store import choose_pipeline
 from rapid.errors import MisnamedRawError, NotFoundError
 from rapid.stores.results.models import DetectorResult, Provenance
 from rapid.worker.raw_errors import RawRemovedError
-from rapid.worker.registry import make_payloads, resolved_hash
+from rapid.worker.registry import describe_code, make_payloads, resolved_hash
 from rapid.worker.resource_usage import ResourceUsage, read_memory_mb, release_freed_memory, reset_peak_memory
 
 MAX_CONFIGURATIONS = 2
@@ -192,6 +193,7 @@ class PipelineRunner:
     computes_checksums: bool = field(default=True, kw_only=True)
     _payloads_by_config: dict[str, list[Payload]] = field(default_factory=dict)
     _resolved_hash_by_config: dict[str, str] = field(default_factory=dict)
+    _code_by_config: dict[tuple[str, str], Code] = field(default_factory=dict)
     _recent_configs_by_pipeline: dict[str, list[str]] = field(default_factory=dict)
 
     def list_payloads(self) -> list[Payload]:
@@ -323,18 +325,29 @@ class PipelineRunner:
 
     def _describe_provenance(self, prepared: PreparedRun, checksum: str) -> Provenance:
         pipeline = prepared.pipeline
+        code = self.describe_code(pipeline, prepared.frame.camera)
         return Provenance(
             software_version=rapid.__version__,
             pipeline=pipeline.name,
             pipeline_version=pipeline.version,
             config_hash=self._resolved_hash_by_config[pipeline.config_hash],
             payloads={payload.name: payload.version for payload in prepared.payloads},
+            settings=code.settings,
+            packages=code.packages,
+            excluded_amps=sorted(prepared.frame.excluded_amps),
             applied=list(prepared.frame.applied),
             calibs=dict(prepared.frame.calib_ids),
             raw=prepared.raw.uri,
             raw_sha256=checksum,
             host=socket.gethostname(),
         )
+
+    def describe_code(self, pipeline: Pipeline, camera: Camera) -> Code:
+        """Return the code and the settings with which this process runs a pipeline on a camera's raws."""
+        key = pipeline.as_defined.config_hash, camera.raw_format
+        if key not in self._code_by_config:
+            self._code_by_config[key] = describe_code(pipeline, camera.raw_format)
+        return self._code_by_config[key]
 
     def compute_checksum(self, raw: RawInput) -> str:
         """Return the checksum of a raw for the provenance."""

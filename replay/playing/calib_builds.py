@@ -7,10 +7,10 @@ the speed of the machine. So the head of a replay builds nothing, and the replay
 import asyncio
 from collections.abc import Callable, Collection
 
+from rapid.coordination.inputs.differences import is_prompt_sky_batch
 from rapid.definitions.camera.models import Camera
 from rapid.head.calibs.builds import CalibBuilder
 from rapid.head.calibs.decide import choose_builds
-from rapid.head.calibs.late_calibs import is_prompt_sky_batch
 from rapid.head.calibs.planner import make_build_key
 from rapid.head.services.protocol import LeaderContext
 from rapid.job_queue.client import AsyncJobQueue

@@ -35,6 +35,8 @@ ALERT_CHANNELS = "rapid.alert_channels"  # ways to send alert notifications
 DESTINATIONS = "rapid.destinations"  # external systems to which results are published
 GATHER_STEPS = "rapid.gather_steps"  # steps that run on the combined results of an exposure's detectors
 
+OWN_PACKAGES = ("rapid", "payloads")
+
 _unusable: dict[tuple[str, str], StageProgress] = {}
 
 
@@ -52,6 +54,24 @@ def list_entry_points(group: str) -> dict[str, EntryPoint]:
     entries = _read_entry_points(tuple(Path(folder).absolute() for folder in sys.path))
     # Of two entries with one name, the first on the path wins.
     return dict(sorted({entry.name: entry for entry in reversed(entries) if entry.group == group}.items()))
+
+
+@lru_cache(maxsize=256)
+def describe_package(group: str, name: str) -> dict[str, str]:
+    """Return the version of the distribution that supplies a plugin, by the distribution's name; nothing for our own.
+
+    The answer stays the same for the life of a process, as the code that it has imported does.
+    """
+    entry = list_entry_points(group).get(name)
+    if entry is None or entry.dist is None or is_packaged(group, name):
+        return {}
+    return {entry.dist.name: entry.dist.version}
+
+
+def is_packaged(group: str, name: str) -> bool:
+    """Return whether a name belongs to our own code, and not to another package."""
+    entry = list_entry_points(group).get(name)
+    return entry is None or entry.module.partition(".")[0] in OWN_PACKAGES
 
 
 def load_entry(group: str, name: str) -> Any:

@@ -68,6 +68,7 @@ def _describe_newest_exposure(batch_state: Any, recent: RecentOutcome) -> dict[s
         "image_type": batch_state.image_type,
         "is_archival": stamp is not None and stamp.is_archival,
         "verdict": recent.verdict.to_document() if recent.verdict else None,
+        "outdated": recent.outdated,
         "has_summary": batch_state.version > 0,
         "detectors": {name: len(detector_ids) for name, detector_ids in sorted(detectors_by_state.items())},
         "rows_note": describe_measured_rows(measured_fraction, batch_state.control),
@@ -106,8 +107,7 @@ def _format_newest_exposure(newest_exposure: dict[str, Any], camera: str | None,
     lines += [f"  excluded {' '.join(detector_names)}: {reason}" for reason, detector_names in names_by_reason.items()]
     for detector, amps in newest_exposure["excluded_amps"].items():
         lines += [f"  excluded {detector}/{amp}: {reason}" for amp, reason in amps.items()]
-    if recent.not_redone:
-        lines.append(recent.not_redone)
+    lines += filter(None, [recent.outdated, recent.not_redone])
     return [*lines, f"Last hour, {recent.last_hour}"] if recent.last_hour else lines
 
 
@@ -254,10 +254,13 @@ def status(
         @lru_cache(maxsize=1)
         def read_recent(exposure_id: int, _version: int, _interval_number: float) -> RecentOutcome:
             from rapid.cli.status.verdict import ask_head
+            from rapid.coordination.health.reports import read_present_code
             from rapid.coordination.verdicts.reader import read_queue_news
 
             news = job_queue.connection.run(read_queue_news(job_queue))
-            recent = read_recent_results(settings, job_queue.instrument, exposure_id, news)
+            recent = read_recent_results(
+                settings, job_queue.instrument, exposure_id, news, job_queue.execute(read_present_code)
+            )
             if recent.verdict is None and news.last_summarised is not None:
                 return replace(recent, verdict=ask_head(job_queue, news.last_summarised))
             return recent

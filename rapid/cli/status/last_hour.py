@@ -9,6 +9,7 @@ from rapid.errors import RapidError
 if TYPE_CHECKING:
     from rapid.cli.status.verdict import StatusVerdict
     from rapid.coordination.verdicts.reader import QueueNews
+    from rapid.definitions.pipeline.code import CodeByStage
     from rapid.system.role_settings import RoleSettings
 
 MAX_SUMMARIES = 500
@@ -27,20 +28,25 @@ class RecentOutcome:
     fwhm: str | None = None
     last_hour: str | None = None
     not_redone: str | None = None
+    outdated: str = ""
     kept_detectors: frozenset[int] = frozenset()
 
 
-def read_recent_results(settings: "RoleSettings", camera: str, exposure_id: int, news: "QueueNews") -> RecentOutcome:
+def read_recent_results(
+    settings: "RoleSettings", camera: str, exposure_id: int, news: "QueueNews", present_code: "CodeByStage"
+) -> RecentOutcome:
     """Return the results around the newest exposure. They are empty if the store fails, which the alerts' line reports."""
     try:
-        return call_with_timeout(_read, settings, camera, exposure_id, news)
+        return call_with_timeout(_read, settings, camera, exposure_id, news, present_code)
     except TimeoutError:  # This read is longer than that of the alerts, which may succeed.
         return RecentOutcome(last_hour=f"not read within {STORE_TIMEOUT_S:g} s.")
     except (RapidError, OSError):
         return RecentOutcome()
 
 
-def _read(settings: "RoleSettings", camera: str, exposure_id: int, news: "QueueNews") -> RecentOutcome:
+def _read(
+    settings: "RoleSettings", camera: str, exposure_id: int, news: "QueueNews", present_code: "CodeByStage"
+) -> RecentOutcome:
     from rapid.stores.results.location import is_missing_database
 
     if is_missing_database(settings.results):
@@ -50,11 +56,12 @@ def _read(settings: "RoleSettings", camera: str, exposure_id: int, news: "QueueN
     from payloads.verdict.grades import LimitedQuantity
     from rapid.cli.night.settling import apply_hindsight
     from rapid.cli.status.verdict import StatusVerdict
+    from rapid.coordination.inputs.outdated import OutdatedResults
     from rapid.coordination.verdicts.decide import make_current_verdict
     from rapid.coordination.verdicts.reader import read_situation
     from rapid.definitions.camera.store import load_camera
     from rapid.definitions.exposure.ids import exposure_id_to_day_obs
-    from rapid.head.calibs.late_calibs import MAX_EARLIER_NIGHTS
+    from rapid.head.due.nights import MAX_EARLIER_NIGHTS
     from rapid.head.unprocessed import describe_not_redone
     from rapid.stores.nightlog.night import Night, apply_opinions
     from rapid.stores.results.store import open_results
@@ -67,6 +74,9 @@ def _read(settings: "RoleSettings", camera: str, exposure_id: int, news: "QueueN
         situation = read_situation(results, camera, day_obs, news)
         judged_ids = [exposure.exposure for exposure in Night.of(summaries).exposures if exposure.verdict]
         shown_id = next((one for one in (situation.newest.exposure_id, *judged_ids[-1:]) if one in judged_ids), None)
+
+        comparison = OutdatedResults(results, load_camera(camera), present_code)
+        outdated = next(filter(None, (comparison.describe(one) for one in summaries if one.exposure == shown_id)), "")
 
         end = max(filter(None, map(begin_utc, Night.of(summaries).in_focus)), default=None)
         if end:
@@ -92,5 +102,6 @@ def _read(settings: "RoleSettings", camera: str, exposure_id: int, news: "QueueN
         fwhm=format_fwhm(fwhm, has_pixel_scale=has_pixel_scale) if fwhm else None,
         last_hour=last_hour.text if last_hour else None,
         not_redone=not_redone,
+        outdated=outdated,
         kept_detectors=frozenset(last.not_redone if last else ()),
     )

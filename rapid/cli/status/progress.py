@@ -14,11 +14,14 @@ from rapid.cli.status.labels import label_detector_state
 from rapid.cli.status.verdict import StatusVerdict
 from rapid.cli.stores import Stores
 from rapid.coordination.health.reader import read_findings
+from rapid.coordination.health.reports import read_present_code
+from rapid.coordination.inputs.outdated import OutdatedResults
 from rapid.coordination.requests.models import PROMPT
 from rapid.coordination.verdicts.decide import make_current_verdict
 from rapid.coordination.verdicts.reader import QueueNews, read_queue_news, read_situation
 from rapid.definitions.exposure.detector_files import split_uri
 from rapid.definitions.exposure.expected_detectors import describe_measured_rows
+from rapid.definitions.pipeline.code import CodeByStage
 from rapid.errors import NotFoundError, StoreError
 from rapid.job_queue.commands import MAX_RECENT
 from rapid.job_queue.waiting import explain_waiting_jobs
@@ -87,6 +90,8 @@ def _describe_exposure(exposure_id: int, stores: Stores) -> Iterator[str]:
             yield from StatusVerdict(current, summary.verdict, summary.info).describe()
         if measured_rows_note := describe_measured_rows(summary.metrics.get("measured_fraction"), summary.control):
             yield measured_rows_note
+    outdated = OutdatedResults(stores.results, stores.camera, _read_present_code(stores))
+    yield from dict.fromkeys(filter(None, map(outdated.describe, summaries.values())))
     statuses_by_pipeline = {pipeline: summary.detectors for pipeline, summary in summaries.items()}
     delay_reasons: list[str] = []
     if not summaries or not all(summary.n_finished == len(summary.detectors) for summary in summaries.values()):
@@ -112,6 +117,15 @@ def _read_news(stores: Stores) -> QueueNews:
         return stores.job_queue.connection.run(read_queue_news(stores.job_queue))
     except StoreError:
         return QueueNews(stoppage=None)
+
+
+def _read_present_code(stores: Stores) -> CodeByStage:
+    if stores.is_stopped:
+        return {}
+    try:
+        return stores.job_queue.execute(read_present_code)
+    except StoreError:
+        return {}
 
 
 def _count_states(detectors: Mapping[int, DetectorStatus]) -> str:

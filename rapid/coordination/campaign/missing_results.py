@@ -77,6 +77,8 @@ def find_missing_results(
     else:
         chosen = choose_exposures(campaign, results=results, camera=camera.name, listing=listing)
         run_exposures = [exposure for exposure in chosen if exposure.day_obs == day_obs]
+        if campaign.outdated and record is not None:  # They were chosen by the code of that time.
+            run_exposures = [exposure for exposure in run_exposures if exposure.exposure_id in record.members]
     fills_holes = campaign is not None and campaign.holes
 
     summaries = group_by(

@@ -3,7 +3,7 @@
 Most functions here read the stores. `is_chosen`, which applies the selection, is pure.
 """
 
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 from typing import Any, Protocol
 
@@ -16,12 +16,15 @@ from rapid.errors import BadRequestError, NotFoundError, RapidError, RawError
 from rapid.outside.arrival.listing import ExposureRaws
 from rapid.outside.arrival.models import RawHeader
 from rapid.stores.exclusions.rules import MetricRule, RuleError, parse_rule
-from rapid.stores.results.models import DetectorState, Scalar
+from rapid.stores.results.models import DetectorState, ExposureSummary, Scalar
 from rapid.stores.results.night import iter_summaries
 from rapid.stores.results.store import ResultsStore
 
 MAX_EXPOSURES = 20_000
 """Maximum size of a campaign, about two weeks of nights. The progress of a larger one would be hard to follow."""
+
+
+ReasonLister = Callable[[ExposureSummary], list[str]]
 
 
 class Listing(Protocol):
@@ -54,6 +57,8 @@ class CampaignExposure:
         Detectors with a result in the run that is searched for missing results.
     recorded_detectors
         Detectors that have any state in that run, also if their raws never arrived.
+    is_outdated
+        Whether a summary in that run is known to be outdated.
     """
 
     exposure_id: int
@@ -65,6 +70,7 @@ class CampaignExposure:
     detectors_without_raw: frozenset[int] = frozenset()
     finished_detectors: frozenset[int] = frozenset()
     recorded_detectors: frozenset[int] = frozenset()
+    is_outdated: bool = False
 
     @property
     def variables(self) -> dict[str, Scalar]:
@@ -115,9 +121,19 @@ def read_rule(select: CampaignSelection) -> MetricRule | None:
 
 
 def choose_exposures(
-    select: CampaignSelection, *, results: ResultsStore, camera: str, listing: Listing | None
+    select: CampaignSelection,
+    *,
+    results: ResultsStore,
+    camera: str,
+    listing: Listing | None,
+    list_reasons: ReasonLister | None = None,
 ) -> list[CampaignExposure]:
     """Return the exposures of a campaign, newest first.
+
+    Parameters
+    ----------
+    list_reasons
+        Returns why a summary is outdated. If it is given, only exposures with such a summary are chosen.
 
     Raises
     ------
@@ -128,7 +144,9 @@ def choose_exposures(
     nights = select_nights(select, frozenset(results.list_days(camera)))
     candidates: list[CampaignExposure] = []
     for day_obs in nights:
-        candidates += list_night_exposures(day_obs, results=results, camera=camera, listing=listing, run=select.of)
+        candidates += list_night_exposures(
+            day_obs, results=results, camera=camera, listing=listing, run=select.of, list_reasons=list_reasons
+        )
         if len(candidates) > MAX_EXPOSURES:
             raise BadRequestError(
                 "select.campaign.nights", f"have more than {MAX_EXPOSURES} exposures: split them into several campaigns"
@@ -154,6 +172,8 @@ def choose_exposures(
             f"select.campaign.{field_name}",
             f"leaves none of the {pluralize(candidates, 'exposure')} of these nights",
         )
+    if list_reasons and not (chosen := [candidate for candidate in chosen if candidate.is_outdated]):
+        raise BadRequestError("select.campaign.outdated", "none of the selected exposures is outdated")
     return sorted(chosen, key=lambda item: item.exposure_id, reverse=True)
 
 
@@ -167,7 +187,13 @@ def _check_rule_variables(rule: MetricRule, candidates: list[CampaignExposure]) 
 
 
 def list_night_exposures(
-    day_obs: int, *, results: ResultsStore, camera: str, listing: Listing | None, run: str
+    day_obs: int,
+    *,
+    results: ResultsStore,
+    camera: str,
+    listing: Listing | None,
+    run: str,
+    list_reasons: ReasonLister | None = None,
 ) -> list[CampaignExposure]:
     """Return every exposure of a night that has a raw or a summary."""
     candidates: dict[int, CampaignExposure] = {}
@@ -177,6 +203,7 @@ def list_night_exposures(
         candidate.info = candidate.info or dict(summary.info)
         if summary.run == run:
             candidate.metrics = {**candidate.metrics, **summary.metrics}
+            candidate.is_outdated |= bool(list_reasons and list_reasons(summary))
             candidate.recorded_detectors |= frozenset(summary.detectors)
             candidate.finished_detectors |= {
                 number for number, status in summary.detectors.items() if status.state is DetectorState.FINISHED

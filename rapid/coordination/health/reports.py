@@ -10,6 +10,7 @@ from pydantic import Field, ValidationError
 
 from rapid.base.runtime.clock import CLOCK
 from rapid.base.runtime.progress import StageReport
+from rapid.definitions.pipeline.code import Code
 from rapid.documents import Model
 from rapid.job_queue.redis_operation import Command, RedisOperation, decode_pairs, to_json
 
@@ -48,6 +49,7 @@ class ProcessReport(Model):
     definitions: dict[str, str] = Field(
         default_factory=dict, description="The version or checksum of what decides its results."
     )
+    code: dict[str, Code] = Field(default_factory=dict, description="The code of each stage that it runs.")
     witnesses: dict[str, str] = Field(default_factory=dict, description="A file that it sees in each of its folders.")
     at_s: float = Field(default=0.0, description="Redis time of writing.")
     clock_error_s: float = Field(default=0.0, description="By how much its machine's clock is ahead of that of Redis.")
@@ -113,6 +115,16 @@ def read_reports(prefix: str, *, deletes_expired: bool = False) -> RedisOperatio
     if expired and deletes_expired:
         yield from delete_reports(prefix, *expired)
     return reports
+
+
+def read_present_code(prefix: str) -> RedisOperation[dict[str, list[Code]]]:
+    """Return the distinct codes that the living workers and gathers run, by stage."""
+    by_stage: dict[str, list[Code]] = {}
+    for report in (yield from read_reports(prefix)):
+        for stage, code in report.code.items():
+            if code not in by_stage.setdefault(stage, []):
+                by_stage[stage].append(code)
+    return by_stage
 
 
 def _read_time_s() -> RedisOperation[float]:

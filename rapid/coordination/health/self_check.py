@@ -10,6 +10,7 @@ from rapid.base.runtime.clock import CLOCK
 from rapid.base.runtime.progress import describe_failure
 from rapid.coordination.health.oddities import find_reason_to_step_back
 from rapid.coordination.health.reports import DependencyCheck, ProcessReport
+from rapid.definitions.pipeline.code import Code
 
 MAX_FAILURE_GAP_S = 900.0
 """Time after which a failure that has not been repeated is forgotten."""
@@ -29,6 +30,8 @@ class SelfCheck:
     ----------
     definitions
         The version or checksum of each thing that decides its results.
+    code
+        The code of each stage that it runs, with which stored results are compared.
     fault
         Why it should step back; empty if it is sound, or if no other process could do better. A worker has none,
         because the leading head judges the workers.
@@ -41,6 +44,7 @@ class SelfCheck:
     def __init__(self, process: str = "", role: str = "", host: str = "") -> None:
         self.process, self.role, self.host = process, role, host or os.uname().nodename
         self.definitions: Mapping[str, str] = {}
+        self.code: Mapping[str, Code] = {}
         self.fault = ""
         self.changed = asyncio.Event()
         self.exchange: Callable[[], Awaitable[None]] | None = None
@@ -93,6 +97,7 @@ class SelfCheck:
             checks=checks,
             clock_error_s=-CLOCK.offset_s,
             definitions=dict(self.definitions),
+            code=dict(self.code),
         )
 
     def _decide(self) -> None:

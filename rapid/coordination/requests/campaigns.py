@@ -101,11 +101,16 @@ class CampaignSelection(RequestModel):
         "physical_filter == 'r_57' and psf_fwhm_arcsec_median > 1.2",
     )
     holes: bool = Field(default=False, description="Only detectors without a result in the run given by `of`.")
+    outdated: bool = Field(
+        default=False,
+        exclude_if=lambda outdated: not outdated,
+        description="Only exposures whose results in the run given by `of` are outdated.",
+    )
     of: str = Field(
         default="prompt",
         min_length=1,
         max_length=64,
-        description="Existing run whose metrics `where` uses, and in which `holes` looks for missing results.",
+        description="Existing run whose metrics `where` uses, and in which `holes` and `outdated` look for results.",
     )
     resume: bool = Field(default=False, description="Continue an ended campaign, and try failed jobs again.")
 

@@ -13,7 +13,7 @@ from importlib.metadata import version
 from importlib.util import find_spec
 from typing import Annotated, Any, Literal
 
-from pydantic import Discriminator, Field, Tag, ValidationInfo, field_validator, model_validator
+from pydantic import Discriminator, Field, PrivateAttr, Tag, ValidationInfo, field_validator, model_validator
 
 from rapid.base.text.checksums import sha256_hex
 from rapid.definitions.camera.models import DetectorPurpose
@@ -94,6 +94,7 @@ class Pipeline(FrozenModel):
     source: str = Field(
         default="", exclude=True, repr=False, description="The file that it was read from; set by the loader."
     )
+    _defined: "Pipeline | None" = PrivateAttr(default=None)
 
     @model_validator(mode="before")
     @classmethod
@@ -122,6 +123,11 @@ class Pipeline(FrozenModel):
         if duplicates:
             raise ValueError(f"afterburner: {sorted(duplicates)[0]} is one of the pipeline's steps")
         return self
+
+    @property
+    def as_defined(self) -> "Pipeline":
+        """The pipeline without the changes of `with_config`."""
+        return self._defined if self._defined is not None and self._defined.name == self.name else self
 
     @property
     def extends_own_name(self) -> bool:
@@ -182,6 +188,7 @@ class Pipeline(FrozenModel):
         configured = self.model_copy(
             update={"steps": merge_config(self.steps), "afterburner": merge_config(self.afterburner)}
         )
+        configured._defined = self.as_defined if overrides else self._defined
         return configured if last_payload is None else configured._truncate_after(last_payload)
 
     def _truncate_after(self, last_payload: str) -> "Pipeline":

@@ -17,6 +17,7 @@ from rapid.display.explanations import explain
 from rapid.display.live.camera_view import camera_view
 from rapid.display.live.exposure_state import NO_PIPELINE
 from rapid.display.live.night import LiveNight
+from rapid.display.live.outdated import describe_outdated
 from rapid.display.live.reader import EventReader
 from rapid.display.live.single_flight import SingleFlightCache
 from rapid.display.live.summaries import read_hindsight
@@ -85,8 +86,9 @@ class NightArchive:
         return view.model_copy(update={"exposure": await prune_exposure(self._products, view.exposure)})
 
     async def exposure_without_expired(self, exposure_id: int) -> ExposureView:
-        """Return `exposure` without expired products."""
-        return await prune_exposure(self._products, await self.exposure(exposure_id))
+        """Return `exposure` without expired products, and with the reasons why it is outdated."""
+        view = await prune_exposure(self._products, await self.exposure(exposure_id))
+        return view.model_copy(update={"outdated": await describe_outdated(self.reader, view)})
 
     async def nights(self) -> list[NightCount]:
         """Return all nights, newest first. The count of the current night includes exposures that have no summary yet."""

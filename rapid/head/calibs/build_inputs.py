@@ -16,6 +16,7 @@ from rapid.definitions.exposure.masters import BIAS_ALREADY_SUBTRACTED
 from rapid.definitions.exposure.stored_metadata import StoredMetadata
 from rapid.definitions.pipeline.models import Pipeline
 from rapid.definitions.pipeline.store import name_built_calib
+from rapid.head.batch_specs import make_batch_spec
 from rapid.head.calibs.decide import CalibSequence
 from rapid.job_queue.models import PROMPT, BatchKey, BatchSpec
 from rapid.stores.calibs.chooser import CalibChooser
@@ -53,13 +54,12 @@ class BuildInputs:
     def make_batch_spec(self, key: BatchKey, pipeline: Pipeline, **fields: Any) -> BatchSpec:
         """Return the specification of the batch that builds the calib; ``fields`` are passed on to `BatchSpec`."""
         limit_ms = int(pipeline.time_limit_s * 1000)
-        return BatchSpec(
-            key=key,
-            expected=frozenset(self.raws.keys() | self.unusable_reasons.keys()),
+        return make_batch_spec(
+            key,
+            pipeline,
+            expected=self.raws.keys() | self.unusable_reasons.keys(),
             excluded=self.unusable_reasons,
             raws=self.raws,
-            pool=pipeline.pool,
-            time_limit_ms=limit_ms,
             gather_timeout_ms=limit_ms,
             deadline_ms=4 * limit_ms,
             **fields,

@@ -12,9 +12,10 @@ from rapid.base.runtime.mappings import drop_keys
 from rapid.coordination.requests.models import PROMPT
 from rapid.definitions.exposure.ids import exposure_id_to_day_obs
 from rapid.head.calibs.decide import SEQUENCE_TYPES, CalibSequence, choose_builds
-from rapid.head.calibs.late_calibs import ACTIVE_STATES, MAX_NIGHTS, LateCalibReprocessor, select_earlier_nights
 from rapid.head.calibs.outdated_masters import NightSequences, OutdatedMasters
 from rapid.head.calibs.planner import INPUTS_KEY, BuildNeed, BuildPlanner, make_build_key
+from rapid.head.due.attempts import ACTIVE_STATES
+from rapid.head.due.nights import MAX_NIGHTS, select_earlier_nights
 from rapid.head.services.protocol import LeaderContext, LeaderService, ServiceSettings
 from rapid.job_queue.commands import MAX_RECENT
 from rapid.job_queue.event_feed import EVENT_READ_TIMEOUT_S
@@ -29,9 +30,6 @@ from rapid.stores.results.store import ResultsStore
 log = structlog.get_logger()
 
 CALIBRATION_PIPELINES = frozenset({"bias", "dark", "flat"})
-
-REPROCESSING_INTERVAL_S = 4.0
-"""Interval between the steps in which exposures are processed again with a late calib [s]."""
 
 MISSING_RAWS_TIMEOUT_MS = 120_000
 """Timeout for an exposure's missing raws, counted from its last result [ms]. It equals the default gather deadline."""
@@ -50,12 +48,15 @@ class CalibBuilder(LeaderService):
         self._requested: set[tuple[str, str]] = set()
         """The kinds and signatures of the builds whose place a requested one has taken."""
         self._outdated_masters = OutdatedMasters(context.results, context.camera)
-        self._late_calib_reprocessor = LateCalibReprocessor(context.batches, context.registry)
 
     @classmethod
     def is_enabled(cls, settings: ServiceSettings) -> bool:
         """Return whether the site builds calibs automatically."""
         return settings.build_calibs
+
+    async def prepare(self) -> None:
+        """Hold back the late calibs until the due builds are known."""
+        self._context.builds.are_pending = True
 
     async def run(self) -> None:
         """Enqueue the builds that are due, now and after every summary that may complete a sequence."""
@@ -63,12 +64,11 @@ class CalibBuilder(LeaderService):
             nights = await asyncio.to_thread(self._results.nights, self._camera.name)
             if nights:
                 await self._enqueue_due_builds(nights[0][0])
-            if nights and self._camera.apply_late_calibs:
-                self._late_calib_reprocessor.check_from(nights[:2][-1][0])
             if not self._camera.has_calibration_groups:  # The nights of an observatory's mosaic take long to read.
                 self._next_check_s |= {day_obs: 0.0 for day_obs, _ in nights[1:MAX_NIGHTS]}
             await self._check_users_of_lost_calibs()
             while True:
+                self._context.builds.are_pending = not all(map(math.isinf, self._next_check_s.values()))
                 await self._handle_summaries(await follower.read(self._next_check_delay_s()))
 
     async def _handle_summaries(self, events: list[Event]) -> None:
@@ -85,32 +85,26 @@ class CalibBuilder(LeaderService):
             # The builds of other nights may be waiting for this calib, or may have had to do without it.
             days_to_check |= {day for day in self._next_check_s if day > min(build_days)}
             if any(_is_build_event(event) and event.data.get("image_type") != "flat" for event in events):
-                nights = await asyncio.to_thread(self._results.nights, self._camera.name)
-                days_to_check |= set(select_earlier_nights(nights, min(build_days)))
+                days = await asyncio.to_thread(self._results.list_days, self._camera.name)
+                days_to_check |= set(select_earlier_nights(days, min(build_days)))
         for day_obs in sorted(
             days_to_check | {day for day, at_s in self._next_check_s.items() if at_s < time.monotonic()}
         ):
+            self._context.builds.are_pending = True
             await self._enqueue_due_builds(day_obs)
-        if self._camera.apply_late_calibs:
-            self._late_calib_reprocessor.record_events(events)
-        # Wait until no build is pending, so that an image is reprocessed once and not after each of the bias, dark and
-        # flat builds.
-        if all(map(math.isinf, self._next_check_s.values())):
-            await self._late_calib_reprocessor.advance()
 
     async def _check_users_of_lost_calibs(self) -> None:
-        """Schedule the exposures and the builds that rest on masters which have lost their series."""
+        """Schedule the builds that rest on masters which have lost their series."""
         batches = await asyncio.to_thread(
             ProvenanceStore(self._results.engine).list_outdated_batches, self._camera.name
         )
         keys = [BatchKey(exposure_id=batch.exposure, pipeline=batch.pipeline) for batch in batches]
-        self._late_calib_reprocessor.check_users_of_lost_calibs(key for key in keys if not key.is_build)
         self._next_check_s |= {exposure_id_to_day_obs(key.exposure_id): 0.0 for key in keys if key.is_build}
 
     def _next_check_delay_s(self) -> float:
         """Return the time until a night must be checked again [s]."""
-        max_wait_s = REPROCESSING_INTERVAL_S if self._late_calib_reprocessor.has_more_work else EVENT_READ_TIMEOUT_S
-        return min(max_wait_s, max(0.1, min(self._next_check_s.values(), default=math.inf) - time.monotonic()))
+        next_check_s = min(self._next_check_s.values(), default=math.inf)
+        return min(EVENT_READ_TIMEOUT_S, max(0.1, next_check_s - time.monotonic()))
 
     async def _enqueue_due_builds(self, day_obs: int) -> None:
         summaries = await asyncio.to_thread(

@@ -10,8 +10,9 @@ import structlog
 from rapid.coordination.calib_files import answer_check, take_check
 from rapid.errors import NotFoundError, RefusedError
 from rapid.head.services.protocol import LeaderContext, LeaderService, ServiceSettings
-from rapid.job_queue.models import BatchKey, EventKind
+from rapid.job_queue.models import EventKind
 from rapid.stores.calibs.checksum import CALIB_FILE, is_readable
+from rapid.stores.results.due_jobs import DueJobStore, DueReason, make_mark
 from rapid.stores.results.models import LOST_FILE_REASON, POLICY, CalibRecord, CalibState
 
 log = structlog.get_logger()
@@ -101,8 +102,9 @@ class LostCalibReplacer(LeaderService):
         )
         for result in results:
             if result.metrics.get("calib_id") == record.calib_id:
-                key = BatchKey(run=result.run, exposure_id=result.exposure, pipeline=result.pipeline)
-                await self._batches.repeat(key, {result.detector: result.provenance.raw}, self._context.registry)
+                job = {name: getattr(result, name) for name in ("run", "exposure", "pipeline", "detector")}
+                mark = make_mark(record.camera, DueReason.REPEAT, **job)
+                await asyncio.to_thread(DueJobStore(self._results.engine).replace, (), [mark])
 
 
 def _lacks_calib(error: dict[str, Any]) -> bool:

@@ -15,6 +15,7 @@ import structlog
 from rapid.base.text.name_lists import join_first
 from rapid.base.text.plurals import pluralize
 from rapid.coordination.campaign.plan import CampaignExposure, choose_exposures, read_metadata
+from rapid.coordination.inputs.outdated import OutdatedResults, describe_exposures
 from rapid.coordination.requests.answers import RequestAnswer
 from rapid.coordination.requests.archive import RequestArchive
 from rapid.coordination.requests.campaigns import MAX_REPORTED, CampaignAnswer
@@ -27,8 +28,10 @@ from rapid.head.requests.known_exposures import LocatedExposure
 from rapid.head.requests.process_exposures import ExposureProcessor
 from rapid.head.requests.request_context import RequestContext
 from rapid.head.requests.request_handler import NothingFinishedError, RequestHandler
+from rapid.job_queue.models import BatchKey
 from rapid.job_queue.redo import RedoSkipped
-from rapid.stores.results.models import DetectorState
+from rapid.stores.results.due_jobs import DueJobStore, DueReason, make_mark
+from rapid.stores.results.models import DetectorState, ExposureSummary
 
 log = structlog.get_logger()
 
@@ -69,6 +72,7 @@ class _Tally:
     n_failed: int = 0
     failure_reasons: dict[str, str] = field(default_factory=dict)
     failed_exposures: set[int] = field(default_factory=set)
+    outdated_exposures: dict[str, set[int]] = field(default_factory=dict)
 
     def add_failure(self, exposure_id: int, pipeline: str, reason: str, n_detectors: int) -> None:
         """Count detectors of an exposure without a result."""
@@ -105,6 +109,7 @@ class CampaignRequestHandler(RequestHandler):
         self.tracked_batches: dict[str, RequestBatch] = {}
         self._n_total_jobs = 0
         self._tally = _Tally()
+        self._outdated: OutdatedResults | None = None
 
     async def find_exposures(self, now_ms: int) -> None:  # noqa: ARG002 - only exposures that existed when it was accepted
         """Choose the exposures.
@@ -117,12 +122,18 @@ class CampaignRequestHandler(RequestHandler):
         if self._pending_exposures is not None:
             return
         context, select = self._context, self._selection
-        chosen = await asyncio.to_thread(
-            choose_exposures, select, results=context.results, camera=context.camera.name, listing=context.listing
-        )
         archive = RequestArchive(context.results.engine)
         accepted = await asyncio.to_thread(archive.get, context.camera.name, self.record.request_id)
-        if accepted is not None and (members := set(accepted.members)):  # The nights may have grown since.
+        members = set(accepted.members if accepted else ())
+        chosen = await asyncio.to_thread(
+            choose_exposures,
+            select,
+            results=context.results,
+            camera=context.camera.name,
+            listing=context.listing,
+            list_reasons=(await self._find_outdated()).list_reasons if select.outdated and not members else None,
+        )
+        if members:  # The nights may have grown since.
             chosen = [candidate for candidate in chosen if candidate.exposure_id in members]
 
         self.fixed_members = tuple(candidate.exposure_id for candidate in chosen)
@@ -227,12 +238,22 @@ class CampaignRequestHandler(RequestHandler):
         if request_batch.has_ended and not (
             request_batch.summary is not None and await self._retry_missing(batch, now_ms)
         ):
-            self._tally.n_already_done += request_batch.summary is not None
+            if request_batch.summary is not None:
+                self._tally.n_already_done += 1
+                await self._take_over(request_batch.key, request_batch.summary)
             self._add_to_tally(batch)
             return
         self._in_flight[request_batch.key.id], self.tracked_batches[request_batch.key.id] = batch, batch.request_batch
         # An event of the batch may have been sent before it was tracked, so its summary is read once more.
         batch.request_batch.is_summary_stale = self.has_more_work = True
+
+    async def _take_over(self, key: BatchKey, summary: ExposureSummary) -> None:
+        """Note whether a batch of an earlier start is outdated, and have any afterburner of it that was called off run."""
+        self._outdated = self._outdated or await self._find_outdated()
+        for reason in await asyncio.to_thread(self._outdated.list_reasons, summary):
+            self._tally.outdated_exposures.setdefault(reason, set()).add(key.exposure_id)
+        mark = make_mark(summary.camera, DueReason.INPUTS, run=key.run, exposure=key.exposure_id, pipeline=key.pipeline)
+        await asyncio.to_thread(DueJobStore(self._context.results.engine).replace, (), [mark])
 
     async def _select_retries(self, request_batch: RequestBatch, exposure: LocatedExposure) -> dict[int, str]:
         """Return the raws of detectors without a result, because they failed or an earlier campaign was cancelled."""
@@ -359,4 +380,6 @@ class CampaignRequestHandler(RequestHandler):
             n_failed=tally.n_failed,
             not_done=dict(tally.failure_reasons),
         )
-        return RequestAnswer(is_complete=state is RequestState.DONE and not tally.failed_exposures, campaign=answer)
+        notes = tuple(describe_exposures(exposures, reason) for reason, exposures in tally.outdated_exposures.items())
+        is_complete = state is RequestState.DONE and not tally.failed_exposures
+        return RequestAnswer(is_complete=is_complete, campaign=answer, notes=notes)

@@ -70,6 +70,7 @@ class ExposureRequestHandler(RequestHandler):
         self._recheck_times_ms: list[int] = []
         self._grades: dict[tuple[int, str], Grades] = {}
         self._detector_values: dict[tuple[int, str], DetectorValues] = {}
+        self._outdated_notes: list[str] = []
 
     # The interface for the request server
 
@@ -302,6 +303,7 @@ class ExposureRequestHandler(RequestHandler):
                 self._context.results,
                 self.spec.detector_metrics,
             )
+            self._outdated_notes = await asyncio.to_thread((await self._find_outdated()).make_notes, summaries)
         self.final_outcome = (state, fault)
 
     def as_record(self, now_ms: int) -> RequestRecord:
@@ -340,6 +342,6 @@ class ExposureRequestHandler(RequestHandler):
             exposures=answers,
             missing=membership.missing[:1000],
             lacking=None if self._exposure_wait.missing_inputs.is_empty else self._exposure_wait.missing_inputs,
-            notes=notes,
+            notes=(*notes, *self._outdated_notes),
             **self._combined,
         )

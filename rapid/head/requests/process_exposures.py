@@ -6,7 +6,8 @@ from typing import Any
 import structlog
 from pydantic import ValidationError
 
-from rapid.coordination.health.reports import read_reports
+from rapid.coordination.health.reports import read_present_code
+from rapid.coordination.inputs.outdated import list_code_changes
 from rapid.coordination.requests.models import PROMPT, Combine, RequestPriority, RequestRecord
 from rapid.definitions.camera.models import DetectorPurpose
 from rapid.definitions.exposure.expected_detectors import ALL_DETECTORS, expected_detectors
@@ -15,11 +16,11 @@ from rapid.definitions.exposure.models import ExposureInfo, ImageType
 from rapid.definitions.exposure.stored_metadata import StoredMetadata
 from rapid.definitions.pipeline.models import Pipeline
 from rapid.definitions.pipeline.store import choose_pipeline, load_pipeline, reads_guider_files
+from rapid.head.batch_specs import make_batch_spec
 from rapid.head.requests.batches import BatchStage, RequestBatch
 from rapid.head.requests.known_exposures import LocatedExposure
 from rapid.head.requests.request_context import RequestContext, require_spec
 from rapid.job_queue.models import BatchKey, BatchSpec, Priority
-from rapid.stores.exclusions.decide import merge_config
 from rapid.stores.results.models import DetectorState
 
 log = structlog.get_logger()
@@ -147,7 +148,7 @@ class ExposureProcessor:
             return None
         key = BatchKey(run=PROMPT, exposure_id=exposure.exposure_id, pipeline=pipeline.name)
         state = await self._context.job_queue.state(key) or await self._context.batches.summary(key)
-        if state is None or not await self._has_present_settings(key, pipeline):
+        if state is None or not await self._has_present_code(key):
             return None
         statuses = state.detectors
         finished = {detector for detector, status in statuses.items() if status.state is DetectorState.FINISHED}
@@ -172,28 +173,12 @@ class ExposureProcessor:
             detectors_without_raw=self._list_without_raw(lacking),
         )
 
-    async def _has_present_settings(self, key: BatchKey, pipeline: Pipeline) -> bool:
-        """Return False if a batch was processed with other payloads or settings than the workers have now."""
+    async def _has_present_code(self, key: BatchKey) -> bool:
+        """Return False if a batch was processed with other code or settings than the workers and gathers have now."""
         summary = await self._context.batches.summary(key)
-        if summary is None or summary.provenance is None:
-            return True
-
-        workers = [
-            report.definitions
-            for report in await self._context.job_queue.execute(read_reports)
-            if report.role == "worker"
-        ]
-        for name, versions in summary.provenance.payloads.items():
-            present = {worker.get(f"payload {name}") for worker in workers} - {None}
-            if present and not present.issuperset(versions):
-                return False
-
-        # Exclusions and load shedding change the settings of single exposures, and so their checksums.
-        exclusions = await self._context.batches.excluded_at(summary.metadata.begin)
-        if exclusions.config_for(pipeline) or summary.control.get("row_fraction"):
-            return True
-        present = {worker.get(f"settings of {pipeline.name}") for worker in workers} - {None}
-        return not present or present.issuperset(summary.provenance.config_hashes)
+        return summary is None or not list_code_changes(
+            summary, await self._context.job_queue.execute(read_present_code)
+        )
 
     def _list_without_raw(self, lacking: AbstractSet[int]) -> dict[int, str]:
         """Return the reasons for detectors that have no raw. One that is known to be dead counts only if it was named."""
@@ -238,23 +223,22 @@ class ExposureProcessor:
         if stored_summary is not None and batch.is_final_in(stored_summary) and not even_if_ended:
             batch.update(stored_summary)
             return batch
-        batch.spec = BatchSpec(
-            key=batch.key,
+        batch.spec = make_batch_spec(
+            batch.key,
+            pipeline,
             camera=camera.name,
             image_type=exposure.image_type,
             expected=expected,
             raws={detector: raws[detector] for detector in expected & set(raws)},
             excluded=exclusions.among(expected),
-            pool=pipeline.pool,
-            info={**exposure.info, **exclusions.metadata},
-            config=merge_config(exclusions.config_for(pipeline), self.spec.config),
+            info=exclusions.enter_into(exposure.info),
+            config=self.spec.config,
             control={
                 "request": self._record.request_id,
                 "guaranteed": self.spec.guaranteed,
                 **(ALL_DETECTORS if self._is_whole else {}),
                 **self.spec.own_limits,
             },
-            time_limit_ms=int(pipeline.time_limit_s * 1000),
             gather_timeout_ms=GATHER_TIMEOUT_MS,
             regather_timeout_ms=2 * GATHER_TIMEOUT_MS,
             deadline_ms=max(RAWS_TIMEOUT_MS, int(2 * pipeline.time_limit_s * 1000)),

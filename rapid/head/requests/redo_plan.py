@@ -10,15 +10,15 @@ from dataclasses import dataclass, field
 from rapid.coordination.requests.selection import AffectedExposures
 from rapid.definitions.camera.models import Camera
 from rapid.errors import NotFoundError, RapidError
-from rapid.head.batch_tracker import StoredBatch, TrackedBatch
+from rapid.head.batch_tracker import StoredBatch
 from rapid.head.requests.build_calib import VERIFY_SUFFIX
-from rapid.job_queue.models import BatchKey, Event, EventKind
+from rapid.job_queue.models import BatchKey
 from rapid.stores.calibs.affected.models import AffectedBatch, AffectedCalibsAndResults, AffectedError
 from rapid.stores.calibs.affected.store import ProvenanceStore
 from rapid.stores.calibs.chooser import CalibChooser
 from rapid.stores.calibs.replace import replace_calib, withdraw
 from rapid.stores.exclusions.bad_exposures import BadExposureStore
-from rapid.stores.results.models import CalibRecord
+from rapid.stores.results.models import CalibRecord, DetectorResult
 from rapid.stores.results.store import ResultsStore
 
 
@@ -29,36 +29,28 @@ class NotBadError(RapidError):
 
 
 @dataclass
-class RedoBatch(TrackedBatch):
+class RedoBatch:
     """One batch in which some detectors are processed again.
 
     Attributes
     ----------
+    is_marked, has_ended
+        Whether its jobs have been marked as due, and whether their outcomes are known.
     failure_reasons
         Detectors without a new result, with the reason.
-    previous_summary_version
-        Version of the batch's summary before it was requeued.
-    n_attempts
-        Number of times its jobs were enqueued.
     """
 
     affected_batch: AffectedBatch
+    key: BatchKey
+    detectors: frozenset[int]
+    is_marked: bool = False
+    has_ended: bool = False
     failure_reasons: dict[int, str] = field(default_factory=dict)
-    previous_summary_version: int = 0
-    n_attempts: int = 0
 
     @property
-    def is_in_flight(self) -> bool:
-        """Whether its jobs are in the queue."""
-        return self.n_attempts > 0 and not self.has_ended
-
-    def handle_event(self, event: Event) -> None:
-        """Handle an event. The outcome is read from Redis, so the end of a job can also complete the batch."""
-        if self.is_in_flight:
-            super().handle_event(event)
-            self.is_summary_stale |= (
-                event.kind is EventKind.JOB_FAILED or self.requested_detectors <= self.done_detectors
-            )
+    def n_redone(self) -> int:
+        """The number of its results that are known to have been replaced."""
+        return len(self.detectors) - len(self.failure_reasons) if self.has_ended else 0
 
 
 @dataclass
@@ -73,6 +65,12 @@ class RedoPlan:
     def bad_calib_ids(self) -> frozenset[str]:
         """The bad calibs, and those that were built from bad inputs."""
         return frozenset((*self.affected.calibs, *(built.calib_id for built in self.affected.built)))
+
+    def has_bad_inputs(self, result: DetectorResult) -> bool:
+        """Return whether a result has used a bad calib or exposure."""
+        provenance = result.provenance
+        has_bad_calib = not self.bad_calib_ids.isdisjoint(provenance.calibs.values())
+        return has_bad_calib or not set(self.affected.exposures).isdisjoint(provenance.inputs)
 
     def skip(self, key: BatchKey, reasons: dict[int, str]) -> None:
         """Record why some detectors of a batch are not recomputed."""
@@ -119,7 +117,7 @@ def prepare_redo(results: ResultsStore, camera: Camera, selection: AffectedExpos
             # This batch verified the bad calib itself. The replacement is verified separately.
             plan.skip(key, dict.fromkeys(batch.detectors, "it only verified a calib that has since been withdrawn"))
             continue
-        plan.batches.append(RedoBatch(batch, key=key, requested_detectors=frozenset(batch.detectors)))
+        plan.batches.append(RedoBatch(batch, key, frozenset(batch.detectors)))
     return plan
 
 
@@ -179,7 +177,7 @@ def find_unreplaceable(
     if stored_batch.summary is None or stored_batch.begin is None:
         return reasons
     chooser, metadata = CalibChooser(results), stored_batch.summary.metadata
-    for detector in batch.requested_detectors & stored_batch.results.keys():
+    for detector in batch.detectors & stored_batch.results.keys():
         for kind, calib_id in stored_batch.results[detector].provenance.calibs.items():
             if calib_id not in bad_calib_ids:
                 continue

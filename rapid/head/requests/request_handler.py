@@ -9,6 +9,8 @@ from abc import ABC, abstractmethod
 from collections.abc import Callable, Collection, Mapping, Sequence
 
 from rapid.base.runtime.tasks import cancel
+from rapid.coordination.health.reports import read_present_code
+from rapid.coordination.inputs.outdated import OutdatedResults
 from rapid.coordination.requests.answers import RequestAnswer
 from rapid.coordination.requests.models import RequestFault, RequestRecord, RequestState
 from rapid.errors import RapidError, RefusedError, StoreError
@@ -127,6 +129,11 @@ class RequestHandler(ABC):
     def as_record(self, now_ms: int) -> RequestRecord:
         """Return the current record; the caller sets the version."""
         return self._make_record(now_ms, self.state, has_started=self.state is RequestState.RUNNING)
+
+    async def _find_outdated(self) -> OutdatedResults:
+        """Return the comparison of stored results with the code of the processes that run now."""
+        present_code = await self._context.job_queue.execute(read_present_code)
+        return await asyncio.to_thread(OutdatedResults, self._context.results, self._context.camera, present_code)
 
     async def _grade(self, summaries: Sequence[ExposureSummary]) -> dict[tuple[int, str], Grades]:
         """Return the verdicts under the request's own limits, and the grades that count now."""

@@ -83,6 +83,13 @@ class ServiceSettings:
     requirements: Path | None = None
 
 
+@dataclass
+class BuildProgress:
+    """Whether masters are still to be built, so that late calibs should not be applied yet."""
+
+    are_pending: bool = False
+
+
 @dataclass(frozen=True)
 class LeaderContext:
     """Everything that `rapid.head.fan_out.FanOut` and the services share during one term of leadership.
@@ -102,6 +109,7 @@ class LeaderContext:
     fencing_token: int = 0
     settings: ServiceSettings = field(default_factory=ServiceSettings)
     exposures: RecentExposures = field(default_factory=RecentExposures)
+    builds: BuildProgress = field(default_factory=BuildProgress)
 
     @cached_property
     def batches(self) -> BatchTracker:

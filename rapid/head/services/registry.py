@@ -3,20 +3,16 @@
 from rapid.head.alerts.watch import AlertService
 from rapid.head.calibs.builds import CalibBuilder
 from rapid.head.calibs.files import LostCalibReplacer, NewCalibReader
+from rapid.head.due.service import DueJobService
 from rapid.head.requests.request_server import RequestServer
-from rapid.head.services.afterburners import AfterburnerScheduler
 from rapid.head.services.analysis_check import AnalysisCheck
 from rapid.head.services.cleanup import IdleCleanup
 from rapid.head.services.cluster_orders import ClusterOrderRunner
 from rapid.head.services.control import ControlBackupService, QueueTimers, RubinTVService
 from rapid.head.services.failures import FailureRecorder
 from rapid.head.services.gaia_fields import GaiaPrefetcher
-from rapid.head.services.lost_results import LostResultRestorer
 from rapid.head.services.notifications import ForwardedNotifications
 from rapid.head.services.protocol import LeaderService
-from rapid.head.services.restored_store import RestoredStoreWatch
-from rapid.head.services.returned_raws import ReturnedRawsService
-from rapid.head.services.undone_exclusions import UndoneExclusionService
 from rapid.head.services.waiting_nights import WaitingNightsService
 from rapid.head.services.worker_judge import WorkerJudge
 
@@ -29,11 +25,7 @@ SERVICES: tuple[type[LeaderService], ...] = (
     WaitingNightsService,
     FailureRecorder,
     ClusterOrderRunner,
-    LostResultRestorer,
-    RestoredStoreWatch,
-    AfterburnerScheduler,
-    ReturnedRawsService,
-    UndoneExclusionService,
+    DueJobService,
     ForwardedNotifications,
     GaiaPrefetcher,
     AnalysisCheck,

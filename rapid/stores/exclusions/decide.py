@@ -1,7 +1,7 @@
 """Decide which detectors and amps are excluded from an exposure, and during which period. Pure functions.
 
-The head applies exclusions once per exposure, by its start time. So a change applies from the next exposure on, and an
-exposure that is enqueued again, after Redis has lost its data, gets the same exclusions as the first time.
+The head applies exclusions to an exposure by its start time. A change that reaches into the past has the exposures that
+it covers processed again.
 """
 
 import re
@@ -54,7 +54,7 @@ class ExcludedComponents:
 
         Empty for a pipeline without the ISR payload, because only that payload masks amps.
         """
-        if not self.amps or all(step.payload != ISR_PAYLOAD for step in pipeline.steps):
+        if not (self.amps and masks_amps(pipeline)):
             return {}
         return {ISR_PAYLOAD: {AMPS_KEY: self.amps}}
 
@@ -62,6 +62,15 @@ class ExcludedComponents:
     def metadata(self) -> dict[str, Any]:
         """The excluded amps as exposure metadata, which becomes a part of ``BatchSpec.info``."""
         return {AMPS_KEY: self.amps} if self.amps else {}
+
+    def enter_into(self, info: Mapping[str, Any]) -> dict[str, Any]:
+        """Return the metadata of an exposure with these excluded amps in place of any others."""
+        return {name: value for name, value in info.items() if name != AMPS_KEY} | self.metadata
+
+
+def masks_amps(pipeline: Pipeline) -> bool:
+    """Return whether the results of a pipeline depend on the excluded amps."""
+    return any(step.payload == ISR_PAYLOAD for step in pipeline.steps)
 
 
 def choose_excluded(exclusions: Iterable[Exclusion], camera: Camera, begin: datetime) -> ExcludedComponents:
@@ -97,6 +106,20 @@ def choose_excluded(exclusions: Iterable[Exclusion], camera: Camera, begin: date
         if detector_id not in detectors
     }
     return ExcludedComponents(detectors=dict(sorted(detectors.items())), amps=amps_by_detector_name)
+
+
+def split_excluded_amps(config: Mapping[str, Any], detector_name: str) -> tuple[dict[str, Any], dict[str, str]]:
+    """Return the settings of a job without the excluded amps, and those of its detector with their reasons.
+
+    Examples
+    --------
+    >>> split_excluded_amps({"isr": {"flat": False, "excluded_amps": {"S00": {"C00": "dead"}}}}, "S00")
+    ({'isr': {'flat': False}}, {'C00': 'dead'})
+    """
+    isr_settings = dict(config.get(ISR_PAYLOAD, {}))
+    amps = isr_settings.pop(AMPS_KEY, {}).get(detector_name, {})
+    others = {name: values for name, values in config.items() if name != ISR_PAYLOAD}
+    return ({ISR_PAYLOAD: isr_settings} if isr_settings else {}) | others, dict(amps)
 
 
 def begin_utc(begin_tai: datetime | None, *, now: datetime) -> datetime:

@@ -5,13 +5,14 @@ that names the first. Methods block for a short time; asyncio roles call them th
 """
 
 from collections.abc import Sequence
-from datetime import datetime
+from datetime import UTC, datetime, timedelta
 from typing import Any
 
 import sqlalchemy as sa
 
 from rapid.base.runtime.clock import utc_now
 from rapid.definitions.camera.models import Camera
+from rapid.definitions.exposure.header_values import EARLIEST_DATE
 from rapid.errors import NotFoundError
 from rapid.stores.exclusions.decide import ExcludedComponents, begin_utc, check_reason, choose_excluded
 from rapid.stores.exclusions.models import (
@@ -24,7 +25,7 @@ from rapid.stores.exclusions.models import (
     ExclusionTarget,
 )
 from rapid.stores.results import schema
-from rapid.stores.results.due_batches import undone_exclusion
+from rapid.stores.results.due_jobs import DueReason, mark_nights
 from rapid.stores.results.sql import SqlStore, add_row, match_values, record_to_row, row_to_fields, to_naive_utc
 
 EXCLUSION_LOCK = 0x6578636C
@@ -73,6 +74,7 @@ class ExclusionStore(SqlStore):
             self._lock(connection, EXCLUSION_LOCK)
             self._refuse_overlap(connection, camera, targets, valid_from, valid_to)
             exclusion_ids = [add_row(connection, schema.exclusion, row) for row in rows]
+            mark_exposures_from(connection, camera, valid_from)
         return [self.get(camera, exclusion_id) for exclusion_id in exclusion_ids]
 
     def end(
@@ -119,9 +121,7 @@ class ExclusionStore(SqlStore):
             end = exclusion.valid_from if undo else max(at, exclusion.valid_from)
             key_fields = GROUP_FIELDS if with_group else ("id",)
             is_ended = sa.and_(*(_COLUMNS[name] == getattr(stored, name) for name in key_fields))
-            if end == exclusion.valid_from:
-                marks = sa.select(_COLUMNS.camera, _COLUMNS.detector, _COLUMNS.valid_from).where(is_ended)
-                connection.execute(undone_exclusion.insert().from_select(["camera", "detector", "valid_from"], marks))
+            mark_exposures_from(connection, camera, end)
             connection.execute(
                 schema.exclusion.update()
                 .where(is_ended)
@@ -146,6 +146,10 @@ class ExclusionStore(SqlStore):
         """Return the detectors and amps that are excluded for an exposure, by its start [TAI, as in its header]."""
         begin = begin_utc(begin_tai, now=utc_now())
         return choose_excluded(self.active(camera.name, begin), camera, begin)
+
+    def list_descriptions(self, camera: str, detector: int) -> set[str]:
+        """Return the descriptions of all exclusions that a detector has ever had."""
+        return {one.description for one in self._list_by_component(camera, _COLUMNS.detector == detector)}
 
     def list_unexpired(self, camera: str, at: datetime) -> list[Exclusion]:
         """Return the exclusions in force at a given time or later, by detector and amp."""
@@ -194,6 +198,13 @@ class ExclusionStore(SqlStore):
                 raise ExcludedAlreadyError(
                     f"{other.name} is excluded already: {other.description}", exclusion=other.id, field="targets"
                 )
+
+
+def mark_exposures_from(connection: sa.Connection, camera: str, start: datetime) -> None:
+    """Have the exposures from a time on compared with their exclusions again. Every change of an exclusion calls this."""
+    # Whatever the camera's time zone is, its observing day is no earlier than this one.
+    first_day = max(start, EARLIEST_DATE.replace(tzinfo=UTC)) - timedelta(days=1)
+    mark_nights(connection, camera, DueReason.EXCLUSIONS, int(f"{first_day:%Y%m%d}"))
 
 
 def _is_unexpired(at: datetime) -> sa.ColumnElement[bool]:

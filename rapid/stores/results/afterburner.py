@@ -33,7 +33,7 @@ class OutdatedError(AfterburnerMergeError):
 
 def has_same_origin(first: Provenance, second: Provenance) -> bool:
     """Whether two results come from the same image: the same raw, settings, calibs and software."""
-    names = ("raw_sha256", "config_hash", "calibs", "software_version", "payloads")
+    names = ("raw_sha256", "config_hash", "calibs", "excluded_amps", "software_version", "payloads", "packages")
     return all(getattr(first, name) == getattr(second, name) for name in names)
 
 
@@ -60,6 +60,8 @@ def join_results(base: DetectorResult, after: DetectorResult) -> DetectorResult:
     }
     if changed_kinds:
         raise OutdatedError(f"the result was recomputed with a different {', '.join(sorted(changed_kinds))}")
+    if base_provenance.code and base_provenance.excluded_amps != afterburner_provenance.excluded_amps:
+        raise OutdatedError("the result was recomputed with other excluded amplifiers")
     base_result = without_afterburner(base)
     amp_metrics = sorted({name for values in after.amps.values() for name in values})
     _refuse_duplicates("metric", base_result.metrics, after.metrics)
@@ -73,6 +75,8 @@ def join_results(base: DetectorResult, after: DetectorResult) -> DetectorResult:
         pipeline_version=afterburner_provenance.pipeline_version,
         config_hash=afterburner_provenance.config_hash,
         payloads=afterburner_provenance.payloads,
+        settings=afterburner_provenance.settings,
+        packages=afterburner_provenance.packages,
         metrics=sorted(after.metrics),
         amp_metrics=amp_metrics,
         products=sorted(after.products),

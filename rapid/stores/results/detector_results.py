@@ -7,12 +7,12 @@ from typing import Any
 
 import sqlalchemy as sa
 
-from rapid.base.runtime.mappings import drop_none
+from rapid.base.runtime.mappings import drop_keys, drop_none
 from rapid.stores.results import schema
 from rapid.stores.results.afterburner import OutdatedError, join_results, keep_joined
 from rapid.stores.results.calib_uses import record_result_uses
 from rapid.stores.results.damaged_rows import read_results
-from rapid.stores.results.due_batches import mark_summary_due
+from rapid.stores.results.due_jobs import mark_result
 from rapid.stores.results.models import IMPORTED_PIPELINE, DetectorResult, ExposureSummary
 from rapid.stores.results.nights import without_index
 from rapid.stores.results.raw_changes import lock_changes
@@ -76,7 +76,7 @@ class DetectorResultStore(SqlStore):
 
             stored = self._stored_result(connection, result, pipeline=result.pipeline)
             self._write_result(connection, result if stored is None else keep_joined(result, stored))
-            mark_summary_due(connection, result)
+            mark_result(connection, result)
 
     def join_result(self, after: DetectorResult, *, pipeline: str) -> DetectorResult:
         """Add an afterburner's numbers to the result of their detector, in one transaction; return that result.
@@ -144,18 +144,19 @@ class DetectorResultStore(SqlStore):
         return read_results(self._fetch(_select_results(*given, visible=self._visible_results), given))
 
     def results_of(self, summary: ExposureSummary) -> list[DetectorResult]:
-        """Return the detector results of a summary's batch."""
-        return self._read_batch(identify_batch(summary))
+        """Return the detector results of a summary's batch, except those of detectors that were excluded afterwards."""
+        set_aside = summary.set_aside
+        return [result for result in self._read_batch(identify_batch(summary)) if result.detector not in set_aside]
 
     def read_metric(self, summary: ExposureSummary, metric: str) -> dict[int, Any]:
         """Return one metric of a summary's batch by detector. The database extracts it, so no result is decoded."""
         statement = _RESULTS_OF_BATCH.with_only_columns(_RESULT.detector, _RESULT.document["metrics", metric])
-        return dict(map(tuple, self._fetch(statement, identify_batch(summary))))
+        return drop_keys(dict(map(tuple, self._fetch(statement, identify_batch(summary)))), summary.set_aside)
 
     def read_detector_names(self, summary: ExposureSummary) -> dict[int, str]:
         """Return the names of the detectors that have a result in a summary's batch."""
         statement = _RESULTS_OF_BATCH.with_only_columns(_RESULT.detector, _RESULT.document["detector_name"])
-        return dict(map(tuple, self._fetch(statement, identify_batch(summary))))
+        return drop_keys(dict(map(tuple, self._fetch(statement, identify_batch(summary)))), summary.set_aside)
 
     def _read_batch(self, batch: dict[str, Any], detectors: Iterable[int] | None = None) -> list[DetectorResult]:
         statement = _RESULTS_OF_BATCH if detectors is None else _RESULTS_OF_BATCH.where(_RESULT.detector.in_(detectors))

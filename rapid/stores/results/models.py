@@ -21,6 +21,7 @@ from rapid.definitions.exposure.calib_trials import CalibTrials
 from rapid.definitions.exposure.models import is_on_sky, may_be_on_sky
 from rapid.definitions.exposure.purpose import ExposureSeries, find_purpose, find_series
 from rapid.definitions.exposure.stored_metadata import StoredMetadata
+from rapid.definitions.pipeline.code import Code
 from rapid.definitions.pipeline.records import JobKindMixin
 from rapid.definitions.pipeline_kinds import PipelineKind
 from rapid.documents import Model, NoExtraFieldsModel
@@ -45,14 +46,40 @@ IMPORTED_PIPELINE = "imported"
 """What measurements that were imported without pixels have in place of a pipeline's name."""
 
 
-class AfterburnerProvenance(NoExtraFieldsModel):
-    """Provenance of an afterburner's numbers, which come from the image and the calibs of the same result."""
+SET_ASIDE_KEY = "set_aside"
+"""The entry in the ``control`` of a batch and of its summaries that lists the detectors which were excluded after they
+had been measured. Their results stay in the store, so that the exclusion can be undone without their raws."""
+
+
+def _record_of_inputs(default_factory: Any, description: str) -> Any:
+    """Return a field of a provenance that is not stored while it is empty."""
+    return Field(default_factory=default_factory, exclude_if=lambda value: not value, description=description)
+
+
+class _CodeProvenance(NoExtraFieldsModel):
+    """The part of a provenance that says which code and settings have made a result."""
 
     software_version: str
     pipeline: str
     pipeline_version: str
-    config_hash: str = Field(description="sha256 over the afterburner's resolved configuration.")
+    config_hash: str = Field(description="sha256 over the pipeline's resolved configuration.")
     payloads: dict[str, str] = Field(description="Version of each payload that ran, by name.")
+    settings: dict[str, str] = _record_of_inputs(
+        dict, "Checksum of each payload's resolved settings, before a request changes any. Absent in old results."
+    )
+    packages: dict[str, str] = _record_of_inputs(dict, "Version of each distribution whose plugins it has used.")
+
+    @property
+    def code(self) -> Code | None:
+        """Its code and settings; None if they were not recorded, so that the result counts as current."""
+        if not self.settings:
+            return None
+        return Code(version=self.pipeline_version, steps=self.payloads, settings=self.settings, packages=self.packages)
+
+
+class AfterburnerProvenance(_CodeProvenance):
+    """Provenance of an afterburner's numbers, which come from the image and the calibs of the same result."""
+
     metrics: list[str] = Field(default_factory=list, description="Metrics that it added.")
     amp_metrics: list[str] = Field(default_factory=list, description="Metrics of amps that it added.")
     products: list[str] = Field(default_factory=list, description="Products that it added, by kind.")
@@ -61,16 +88,12 @@ class AfterburnerProvenance(NoExtraFieldsModel):
     finished_at: datetime | None = Field(default=None, description="UTC.")
 
 
-class Provenance(NoExtraFieldsModel):
+class Provenance(_CodeProvenance):
     """Provenance of a result: enough to repeat it, or to find all results made with a bad calib."""
 
-    software_version: str
-    pipeline: str
-    pipeline_version: str
-    config_hash: str = Field(description="sha256 over the pipeline's resolved configuration.")
-    payloads: dict[str, str] = Field(description="Version of each payload that ran, by name.")
     applied: list[str] = Field(default_factory=list, description="Corrections applied, in order.")
     calibs: dict[str, str] = Field(default_factory=dict, description="Calib ids used, by kind.")
+    excluded_amps: list[str] = _record_of_inputs(list, "The amplifiers that an exclusion has masked.")
     raw: str = Field(description="URI of the raw.")
     raw_sha256: str = Field(description="Checksum of the raw's bytes.")
     inputs: list[int] = Field(default_factory=list, description="Exposures combined, for a build.")
@@ -112,6 +135,9 @@ class SummaryProvenance(NoExtraFieldsModel):
     inputs: list[int] = Field(default_factory=list, description="Exposures combined, for a build.")
     afterburners: dict[str, str] = Field(
         default_factory=dict, description="The detectors of each configuration hash of the afterburner."
+    )
+    code: dict[str, list[Code]] = _record_of_inputs(
+        dict, "The code and the settings of its pipeline, its afterburner and its focal-plane steps, by stage."
     )
     host: str = ""
 
@@ -292,6 +318,11 @@ class ExposureSummary(JobKindMixin, NoExtraFieldsModel):
     def finished(self) -> frozenset[int]:
         """The detectors that have a result."""
         return self._select_detectors(DetectorState.FINISHED)
+
+    @property
+    def set_aside(self) -> frozenset[int]:
+        """The detectors whose stored results do not count, because they were excluded afterwards."""
+        return frozenset(self.control.get(SET_ASIDE_KEY, ()))
 
     @property
     def not_arrived(self) -> frozenset[int]:

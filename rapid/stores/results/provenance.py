@@ -5,6 +5,7 @@ from collections.abc import Callable, Iterable, Mapping
 from itertools import groupby
 
 from rapid.base.text.checksums import sha256_hex
+from rapid.definitions.pipeline.code import Code
 from rapid.stores.results.models import DetectorResult, Provenance, SummaryProvenance
 
 
@@ -31,6 +32,15 @@ def format_detector_ranges(numbers: Iterable[int]) -> str:
     runs = groupby(enumerate(sorted(set(numbers))), lambda pair: pair[1] - pair[0])
     ranges = [[number for _, number in run] for _, run in runs]
     return ",".join(str(run[0]) if len(run) == 1 else f"{run[0]}-{run[-1]}" for run in ranges)
+
+
+def list_calib_ids(provenance: SummaryProvenance) -> list[str]:
+    """Return the ids of all calibs that the results of a summary have used."""
+    calib_ids = []
+    for pattern, ranges in (item for of_kind in provenance.calibs.values() for item in of_kind.items()):
+        for first, _, last in (part.partition("-") for part in ranges.split(",")):
+            calib_ids += [pattern.replace("-*-", f"-{n:03d}-", 1) for n in range(int(first), int(last or first) + 1)]
+    return calib_ids
 
 
 def without_detector(calib_id: str, detector: int) -> str:
@@ -80,8 +90,19 @@ def summarise_provenance(
         raws_sha256=compute_checksum(raw_checksums) if raw_checksums else "",
         inputs=sorted({exposure for result in sorted_results for exposure in result.provenance.inputs}),
         afterburners=collect_afterburners(sorted_results),
+        code=collect_code(sorted_results),
         host=host,
     )
+
+
+def collect_code(results: Iterable[DetectorResult]) -> dict[str, list[Code]]:
+    """Return the distinct codes of some results and of their afterburners, by stage."""
+    by_stage: dict[str, list[Code]] = {}
+    for result in results:
+        for provenance in filter(None, (result.provenance, result.provenance.afterburner)):
+            if (code := provenance.code) and code not in by_stage.setdefault(provenance.pipeline, []):
+                by_stage[provenance.pipeline].append(code)
+    return by_stage
 
 
 def collect_afterburners(results: Iterable[DetectorResult]) -> dict[str, str]:

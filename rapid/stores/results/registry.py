@@ -5,7 +5,7 @@ have found at an earlier time, before later changes. A *retired* calib is one wh
 """
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
-from datetime import datetime, timedelta
+from datetime import UTC, datetime, timedelta
 from typing import Any, NamedTuple
 
 import sqlalchemy as sa
@@ -18,6 +18,7 @@ from rapid.errors import ConfigurationError, NotFoundError
 from rapid.stores.calibs.decide import find_in_use
 from rapid.stores.results import schema
 from rapid.stores.results.calib_uses import record_calib_origin
+from rapid.stores.results.due_jobs import DueReason, mark_nights, mark_users_of_calib
 from rapid.stores.results.models import POLICY, CalibEvent, CalibRecord, CalibState
 from rapid.stores.results.sql import (
     SqlStore,
@@ -34,6 +35,9 @@ CALIB_LOCK = 0x63616C6962
 """PostgreSQL advisory lock ("calib" in ASCII), so that versions are assigned and become visible in order."""
 
 MAX_REASON_LENGTH = 1000
+
+MAX_IDS_PER_STATEMENT = 900
+"""Some builds of SQLite allow only 999 values in a statement."""
 
 MAX_CANDIDATES, MIN_CANDIDATES_PER_DETECTOR = 400, 3
 """Number of calibs of one kind and key from which all detectors choose. A season of a large focal plane has too many."""
@@ -168,6 +172,7 @@ class CalibRegistry(SqlStore):
                 table.insert(), [record_to_row(table, record, physical_filter=record.physical_filter or "")]
             )
             record_calib_origin(connection, record)
+            _mark_affected_jobs(connection, record)
             self._add_event(
                 connection, record, at=record.created_at, author=record.certified_by, reason=record.state_reason
             )
@@ -252,6 +257,7 @@ class CalibRegistry(SqlStore):
             if old_record.retired_at is not None:
                 raise ConfigurationError("calib", f"the file of {calib_id} was deleted by the cleanup; build it again")
             _replace_record(connection, new_record)
+            _mark_affected_jobs(connection, new_record)
             # Never earlier than the last change: the clocks of two hosts may differ, and the history must stay in
             # order.
             newest = connection.execute(
@@ -434,11 +440,40 @@ class CalibRegistry(SqlStore):
 
     def list_lost_calibs(self, calib_ids: Iterable[str]) -> list[str]:
         """Return those of some calibs that were withdrawn because their series have changed."""
-        return [row.calib_id for row in self._fetch(LOST_CALIBS.where(schema.calib.c.calib_id.in_(list(calib_ids))))]
+        return [record.calib_id for record in self.list_withdrawn_calibs(calib_ids) if record.has_lost_series]
+
+    def list_withdrawn_calibs(self, calib_ids: Iterable[str]) -> list[CalibRecord]:
+        """Return those of some calibs that were withdrawn."""
+        columns, ids = schema.calib.c, sorted(calib_ids)
+        statement = sa.select(cast_to_text(columns.document)).where(columns.state == CalibState.WITHDRAWN.value)
+        return [
+            CalibRecord.model_validate_json(row.document)
+            for start in range(0, len(ids), MAX_IDS_PER_STATEMENT)
+            for row in self._fetch(statement.where(columns.calib_id.in_(ids[start : start + MAX_IDS_PER_STATEMENT])))
+        ]
+
+    def has_calibs_since(self, camera: str, *, created_at: datetime, valid_at: datetime | None = None) -> bool:
+        """Return whether a calib was created at or after a time [UTC], whose validity begins no later than another [TAI]."""
+        columns = schema.calib.c
+        statement = sa.select(columns.id).where(
+            columns.camera == camera, columns.created_at >= to_naive_utc(created_at)
+        )
+        if valid_at is not None:
+            statement = statement.where(columns.valid_from <= to_naive_utc(valid_at))
+        return bool(self._fetch(statement.limit(1)))
 
     def calib_generation(self) -> int:
         """Return a counter that grows whenever a calib is added or changes state, so that caches can be checked quickly."""
         return self._fetch_count(_GENERATION_QUERY)
+
+
+def _mark_affected_jobs(connection: sa.Connection, record: CalibRecord) -> None:
+    """Mark the jobs that may get other calibs, now that one is new or has changed."""
+    if record.has_lost_series:
+        mark_users_of_calib(connection, record.calib_id)
+    camera = find_camera(record.camera)
+    if camera is not None and camera.apply_late_calibs and record.kind in COMPARED_KINDS:
+        mark_nights(connection, camera.name, DueReason.CALIBS, camera.day_obs_at(record.moment.replace(tzinfo=UTC)))
 
 
 def _select_calib(camera: str, calib_id: str) -> sa.Select[Any]:

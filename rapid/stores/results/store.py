@@ -15,6 +15,7 @@ import sqlalchemy as sa
 from payloads.verdict.verdict import Verdict
 from rapid.base.runtime.store_probe import ping_folder
 from rapid.definitions.exposure.ids import first_id_of_series
+from rapid.definitions.pipeline.code import Code
 from rapid.errors import LeaseLostError
 from rapid.redaction import remember_url
 from rapid.stores.results import schema
@@ -22,6 +23,7 @@ from rapid.stores.results.changes_schema import SUMMARY_KEY_COLUMNS, count_chang
 from rapid.stores.results.damaged_rows import IDENTITY_COLUMNS, read_summary
 from rapid.stores.results.detector_results import DetectorResultStore, identify_batch
 from rapid.stores.results.due import DueStore
+from rapid.stores.results.due_jobs import mark_new_summary
 from rapid.stores.results.due_schema import DueWork, mark_summary
 from rapid.stores.results.engine import open_engine
 from rapid.stores.results.failures import FailureStore
@@ -122,6 +124,7 @@ class ResultsStore(DetectorResultStore, FailureStore, CalibRegistry):
                 connection.execute(_SUPERSEDE_IMPORT, {"of_camera": summary.camera, "of_exposure": summary.exposure})
             count_change(connection, summary)
             mark_summary(connection, summary, DueWork.VERDICTS)
+            mark_new_summary(connection, summary)
 
     def add_to_summary(
         self,
@@ -132,6 +135,7 @@ class ResultsStore(DetectorResultStore, FailureStore, CalibRegistry):
         timings: Mapping[str, float] | None = None,
         n_afterburned: int | None = None,
         afterburners: Mapping[str, str] | None = None,
+        code: Mapping[str, list[Code]] | None = None,
         verdict: Verdict | None = None,
         removed: Collection[str] = (),
         due: DueWork = DueWork.FEATURES,
@@ -143,6 +147,8 @@ class ResultsStore(DetectorResultStore, FailureStore, CalibRegistry):
 
         Parameters
         ----------
+        code
+            The code of the stages that have made the additions.
         removed
             The names of metrics and products that no longer hold.
         due
@@ -158,6 +164,8 @@ class ResultsStore(DetectorResultStore, FailureStore, CalibRegistry):
             provenance = stored.provenance
             if provenance is not None and afterburners is not None:
                 provenance = provenance.model_copy(update={"afterburners": dict(afterburners)})
+            if provenance is not None and code:
+                provenance = provenance.model_copy(update={"code": {**provenance.code, **code}})
             changed = stored.model_copy(
                 update={
                     "provenance": provenance,

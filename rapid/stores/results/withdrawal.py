@@ -10,7 +10,7 @@ from rapid.definitions.pipeline.store import reads_guider_files
 from rapid.stores.results import schema
 from rapid.stores.results.changes_schema import count_change
 from rapid.stores.results.damaged_rows import IDENTITY_COLUMNS, read_summary
-from rapid.stores.results.due_batches import due_summary, missed_job
+from rapid.stores.results.due_jobs import job_due
 from rapid.stores.results.due_schema import DueWork, mark_exposures, mark_summary
 from rapid.stores.results.feature_schema import exposure_features
 from rapid.stores.results.log_schema import SYSTEM_AUTHOR, night_log
@@ -41,7 +41,7 @@ class Withdrawal:
             mark_summary(self._connection, summary, DueWork.VERDICTS)
 
         self._delete_results(schema.detector_result.c.pipeline == pipeline)
-        for table in (schema.exposure_summary, schema.failure, exposure_features, due_summary, missed_job):
+        for table in (schema.exposure_summary, schema.failure, exposure_features, job_due):
             self._connection.execute(table.delete().where(self._match(table), table.c.pipeline == pipeline))
         series = sa.select(trend_series.c.id).filter_by(camera=self._camera, run="prompt", pipeline=pipeline)
         self._connection.execute(

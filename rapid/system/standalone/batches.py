@@ -7,10 +7,11 @@ from collections.abc import Mapping
 from rapid.base.runtime.line_process import has_secrets
 from rapid.base.runtime.standby import can_fork, fork_standbys, release_standbys
 from rapid.definitions.exposure.expected_detectors import awaited_detectors
-from rapid.definitions.pipeline.store import default_pipeline_registry
+from rapid.definitions.pipeline.store import default_pipeline_registry, load_pipeline
 from rapid.documents import from_attributes
 from rapid.errors import RapidError, Retry
 from rapid.head.batch_plans import plan_batches
+from rapid.head.batch_specs import make_batch_spec
 from rapid.job_queue.models import PROMPT, BatchKey, BatchSpec, GatherJob, Job
 from rapid.stores.results.models import DetectorState, DetectorStatus, GatherReason, Scalar
 from rapid.stores.results.store import ResultsStore
@@ -46,8 +47,9 @@ def plan_exposure(exposure: FileExposure) -> list[BatchSpec]:
     # Science and wavefront sensors can have the same pipeline, and then share a batch.
     pipelines = sorted({plan.pipeline: None for plan in plans}, key=lambda pipeline: pipeline == main_plan.pipeline)
     return [
-        BatchSpec(
-            key=BatchKey(run=PROMPT, exposure_id=info.exposure_id, pipeline=pipeline),
+        make_batch_spec(
+            BatchKey(run=PROMPT, exposure_id=info.exposure_id, pipeline=pipeline),
+            load_pipeline(pipeline),
             camera=camera.name,
             image_type=info.image_type.value,
             expected=frozenset(detector for plan in pipeline_plans for detector in plan.expected),

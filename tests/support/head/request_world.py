@@ -9,13 +9,15 @@ from rapid.definitions.exposure.models import ExposureInfo, ImageType
 from rapid.gather.decide import summarise
 from rapid.gather.role import make_event_data
 from rapid.head.batch_tracker import BatchTracker
+from rapid.head.due.service import DueJobService
 from rapid.head.exposures import RecentExposures
 from rapid.head.requests.request_server import MAX_OPEN, RequestServer
 from rapid.head.services.protocol import LeaderContext, ServiceSettings
 from rapid.job_queue.client import AsyncJobQueue
 from rapid.job_queue.models import BatchKey, BatchSpec, WorkerSpec
 from rapid.outside.arrival.models import RawHeader
-from rapid.stores.results.models import DetectorResult, Provenance
+from rapid.stores.results.due_jobs import DueJobStore, DueReason
+from rapid.stores.results.models import DetectorResult, ExposureSummary, Provenance
 from rapid.stores.results.store import ResultsStore
 from tests.support.waiting import TIMEOUT_S
 
@@ -70,6 +72,18 @@ class RequestHarness:
     def batches(self) -> BatchTracker:
         """The batch tracker of the current leader."""
         return BatchTracker(self.camera, self.job_queue, self.results, self.token)
+
+    async def enqueue_due_jobs(self) -> None:
+        """Do all that a new leader's service for due jobs can do at once."""
+        service = DueJobService(self.context)
+        while await service.advance():
+            pass
+
+    def correct_result(self, result: DetectorResult, **changes) -> None:
+        """Change a stored result, as if its job had made it so."""
+        self.results.put_result(result.model_copy(update=changes))
+        marks = DueJobStore(self.results.engine)
+        marks.replace([mark.id for mark in marks.list_marks(result.camera, DueReason.RESULT, exposure=result.exposure)])
 
     async def skip_grace_period(self) -> None:
         """Advance the clock past the grace period of a new leader."""
@@ -185,9 +199,13 @@ class RequestHarness:
     async def gather(self) -> None:
         while (gather := await self.job_queue.next_gather("g1", timeout_s=0.05)) is not None:
             summary = summarise(gather, run=gather.batch.run)
-            summary.gathered_at = datetime.now(UTC)
-            self.results.put_summary(summary)
+            self.store_summary(summary)
             await self.job_queue.complete_gather(gather, make_event_data(summary))
+
+    def store_summary(self, summary: ExposureSummary) -> None:
+        summary.gathered_at, marks = datetime.now(UTC), DueJobStore(self.results.engine)
+        self.results.put_summary(summary)
+        marks.replace(marks.list_result_marks(summary))
 
     async def wait_for_state(self, request, state: str):
         """Wait until a request is in a state; return its record."""

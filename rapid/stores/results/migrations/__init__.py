@@ -8,7 +8,7 @@ the same in every release. Alembic is imported only if a store is not up to date
 from rapid.stores.results import (
     alert_schema,
     changes_schema,
-    due_batches,
+    due_jobs,
     due_schema,
     feature_schema,
     file_schema,
@@ -17,7 +17,7 @@ from rapid.stores.results import (
     trend_schema,
 )
 
-NEWEST_REVISION = "0016"
+NEWEST_REVISION = "0017"
 """The revision of the schema that this software reads and writes."""
 
 OLDEST_REVISION = "0009"
@@ -28,7 +28,7 @@ SCHEMAS = (
     file_schema,
     alert_schema,
     changes_schema,
-    due_batches,
+    due_jobs,
     due_schema,
     feature_schema,
     log_schema,

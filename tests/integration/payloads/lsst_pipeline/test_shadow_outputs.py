@@ -8,10 +8,10 @@ from datetime import UTC, datetime, timedelta
 import pytest
 
 from payloads.lsst_pipeline.butler_payload import ButlerPipeline, ButlerPipelineConfig
+from rapid.coordination.inputs.differences import is_prompt_sky_batch
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.duties import READ_ONLY_BUTLER_VARIABLE
 from rapid.gather.visit_pipeline import VisitPipelineStep
-from rapid.head.calibs.late_calibs import is_prompt_sky_batch
 from rapid.job_queue.models import BatchKey
 from rapid.judging.verdicts import judge_summary
 from rapid.outside.butler.output import list_output_datasets

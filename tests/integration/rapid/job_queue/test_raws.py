@@ -11,7 +11,7 @@ from rapid.base.runtime.tasks import background_tasks
 from rapid.cli import app
 from rapid.definitions.camera.store import load_camera
 from rapid.errors import LeaseLostError
-from rapid.head.services.lost_results import LostResultRestorer
+from rapid.head.due.service import DueJobService
 from rapid.head.services.protocol import LeaderContext
 from rapid.job_queue.client import AsyncJobQueue, JobQueue
 from rapid.job_queue.redo import list_delayed_jobs, remove_outdated_batch
@@ -130,7 +130,7 @@ async def test_a_result_that_redis_lost_in_a_power_cut_is_restored(
     if version:
         results.put_summary(make_summary(exposure=exposure, version=version, n_finished=4))
     head = AsyncJobQueue(valkey.url, job_queue.instrument)
-    comparing = asyncio.create_task(LostResultRestorer(LeaderContext(load_camera("LSSTCam"), head, results)).run())
+    comparing = asyncio.create_task(DueJobService(LeaderContext(load_camera("LSSTCam"), head, results)).run())
     for _ in range(100):
         if len(job_queue.state(make_key(1)).finished) == 3:
             break
@@ -151,15 +151,14 @@ async def test_a_result_that_redis_lost_in_a_power_cut_is_restored(
 
 
 async def test_a_summary_that_is_older_than_a_result_is_made_again_after_a_loss_of_redis(
-    job_queue: JobQueue, valkey, tmp_path, monkeypatch
+    job_queue: JobQueue, valkey, tmp_path
 ) -> None:
-    monkeypatch.setattr("rapid.head.services.lost_results.DUE_INTERVAL_S", 0.01)
     statuses = {0: DetectorStatus(state=DetectorState.FINISHED), 1: DetectorStatus(state=DetectorState.WAITING)}
     head = AsyncJobQueue(valkey.url, job_queue.instrument)
     with closing(open_results(str(tmp_path / "results.sqlite"))) as results:
         results.put_summary(make_summary(exposure=make_key(1).exposure_id, detectors=statuses, is_complete=False))
         results.put_result(make_result(exposure=make_key(1).exposure_id, detector=0))
-        async with background_tasks(LostResultRestorer(LeaderContext(load_camera("LSSTCam"), head, results)).run()):
+        async with background_tasks(DueJobService(LeaderContext(load_camera("LSSTCam"), head, results)).run()):
             await asyncio.to_thread(wait_until, lambda: job_queue.state(make_key(1)))
     await head.close()
 

@@ -7,7 +7,6 @@ from rapid.coordination.requests.archive import RequestArchive
 from rapid.coordination.requests.campaigns import CampaignSelection
 from rapid.coordination.requests.errors import BadRequestError
 from rapid.coordination.requests.models import RequestRecord, RequestSpec, RequestState
-from rapid.stores.results.missing_afterburner import MissingAfterburnerQuery
 from rapid.stores.results.models import DetectorState, DetectorStatus
 from tests.support.records import make_result, make_summary
 
@@ -72,14 +71,3 @@ def test_campaigns_and_their_missing_afterburners_are_found(nights):
         )  # fmt: skip
     assert [record.run for record in archive.campaigns(CAMERA, 10)] == ["v2"]
     assert archive.by_run(CAMERA, "v2").request_id == "0-0"
-    lacking = MissingAfterburnerQuery(nights.engine).lacking
-    exposure = DAY_OBS * 100_000
-    assert lacking(CAMERA, run="prompt", nights=[DAY_OBS], pipelines=["quicklook"]) == [
-        (exposure + n, "quicklook") for n in (3, 2, 1)
-    ]
-    summary = nights.latest_summary(CAMERA, exposure + 2, pipeline="quicklook")
-    nights.add_to_summary(summary, n_afterburned=1)
-    assert lacking(CAMERA, run="prompt", nights=[DAY_OBS], pipelines=["quicklook"]) == [
-        (exposure + n, "quicklook") for n in (3, 1)
-    ]
-    assert lacking(CAMERA, run="v2", nights=[DAY_OBS], pipelines=["donut"]) == []

@@ -12,7 +12,7 @@ from rapid.gather.settling.repair import repair_summary
 from rapid.gather.summary_maker import SummaryMaker
 from rapid.job_queue.models import BatchKey
 from rapid.stores.products.store import open_products
-from rapid.stores.results.due_batches import DueBatchStore
+from rapid.stores.results.due_jobs import DueJobStore, DueReason
 from rapid.stores.results.models import DetectorState, DetectorStatus, GatherReason
 from rapid.stores.results.store import open_results
 from tests.support.gather.gather_steps import JOB
@@ -126,14 +126,14 @@ def test_a_result_stays_marked_in_a_restored_batch_until_it_is_replaced(exposure
 
 
 def test_a_summary_is_due_until_it_has_the_stored_results_whatever_the_job_queue_knows(exposure):
-    due, job = DueBatchStore(exposure.results.engine), exposure.make_job(2, DetectorState.FINISHED)
-    assert not due.list_summaries("LSSTCam")
+    due, job = DueJobStore(exposure.results.engine), exposure.make_job(2, DetectorState.FINISHED)
+    assert not due.list_marks("LSSTCam", DueReason.RESULT)
 
     exposure.store(93, 120.0, bias="new")
-    assert [mark.exposure for mark in due.list_summaries("LSSTCam")] == [exposure.result.exposure]
+    assert [mark.exposure for mark in due.list_marks("LSSTCam", DueReason.RESULT)] == [exposure.result.exposure]
 
     assert exposure.maker.make_summary(job).metrics["sky_level_e_median"] == 160.0
-    assert not due.list_summaries("LSSTCam")
+    assert not due.list_marks("LSSTCam", DueReason.RESULT)
 
 
 def test_a_damaged_row_is_a_lasting_finding(exposure):

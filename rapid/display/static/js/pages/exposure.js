@@ -63,6 +63,8 @@ function showOverview() {
   const { headline } = row.current;
   showBanner();
   showObserver(row);
+  setText($("#outdated"), view.outdated);
+  $("#outdated").hidden = !view.outdated;
   const count = (title, value, unit, why, state) => el("div", { title: why, "data-state": state }, el("h2", {}, title), el("b", {}, value, unit && el("small", {}, ` ${unit}`)));
   const tiles = camera.tiles[row.is_sky ? "sky" : "calibration"];
   const numbers = tiles.map((tile) => [tile, tile.keys.map((key) => row.metrics[key]).find((value) => typeof value === "number")])

@@ -2,7 +2,6 @@
 
 import asyncio
 from collections.abc import AsyncIterator
-from datetime import UTC, datetime
 from pathlib import Path
 
 import pytest
@@ -12,7 +11,7 @@ from rapid.definitions.pipeline.models import base_pipeline_name
 from rapid.gather.afterburner import add_afterburner
 from rapid.gather.decide import summarise
 from rapid.gather.role import make_event_data
-from rapid.head.services.afterburners import AfterburnerScheduler
+from rapid.head.due.service import DueJobService
 from rapid.job_queue.models import BatchKey, EventKind, WorkerSpec
 from rapid.stores.products.directory import DirectoryStore
 from tests.support.head.request_world import DAY_OBS, exposure
@@ -48,7 +47,7 @@ class AfterburnerHarness:
 
     async def start(self, **settings) -> None:
         last = await self.stage.job_queue.last_event_id()
-        posts = AfterburnerScheduler(self.stage.context, **settings)
+        posts = DueJobService(self.stage.context, **settings)
         self._task = asyncio.create_task(posts.run())
         self._last = last
 
@@ -83,8 +82,7 @@ class AfterburnerHarness:
             base = base_pipeline_name(gather.batch.pipeline)
             summary = summarise(gather, run=gather.batch.run)
             if base is None:
-                summary.gathered_at = datetime.now(UTC)
-                results.put_summary(summary)
+                self.stage.store_summary(summary)
             else:
                 stored = results.latest_summary(
                     gather.camera, gather.batch.exposure_id, pipeline=base, run=gather.batch.run
@@ -258,7 +256,7 @@ async def test_a_recomputed_result_of_a_campaign_gets_its_afterburner_again(stag
             "metrics": {"psf_fwhm_arcsec": 0.9},
         }
     )
-    stage.results.put_result(bare)
+    stage.correct_result(bare)
     key = BatchKey.parse(f"v2.{exposure(1)}.quicklook")
     stage.results.put_summary(summary.model_copy(update={"version": 2, "n_afterburned": 8}))
     await stage.job_queue.publish(EventKind.SUMMARY_READY, batch=key, data={"version": 2})

@@ -120,6 +120,7 @@ async def work_until(stage: RequestHarness, request, state: str):
         if record.state.is_final:
             assert record.state.value == state, record
             return record
+        await stage.enqueue_due_jobs()
         job = await stage.job_queue.claim(worker, timeout_s=0.2)
         if job is not None:
             numbers = {"psf_fwhm_arcsec": 0.9}

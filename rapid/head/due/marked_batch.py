@@ -1,0 +1,155 @@
+"""Read what a marked batch needs from the results store. Everything here blocks, and runs in a thread."""
+
+from collections.abc import Sequence
+from dataclasses import dataclass, field
+
+from rapid.coordination.inputs.differences import Difference, Input, StoredInputs
+from rapid.coordination.requests.archive import RequestArchive
+from rapid.coordination.requests.models import RequestRecord, RequestState
+from rapid.definitions.camera.models import Camera
+from rapid.definitions.pipeline.models import Pipeline, PipelineRegistry
+from rapid.head.due.attempts import Attempts
+from rapid.job_queue.models import PROMPT, BatchKey
+from rapid.stores.calibs.chooser import CalibChooser
+from rapid.stores.results.due_jobs import DueJobStore, DueMark, DueReason
+from rapid.stores.results.store import ResultsStore
+
+
+@dataclass
+class Stage:
+    """The work that a batch, or its afterburner, still needs.
+
+    Attributes
+    ----------
+    attempt_marks
+        The marks that store what was tried for it.
+    """
+
+    key: BatchKey
+    pipeline: Pipeline
+    differences: list[Difference]
+    attempt_marks: Sequence[DueMark]
+
+    @property
+    def attempts(self) -> Attempts:
+        """What was tried for it."""
+        return Attempts(**self.attempt_marks[-1].details) if self.attempt_marks else Attempts()
+
+
+@dataclass
+class MarkedBatch:
+    """A stored batch with the work that it needs.
+
+    Attributes
+    ----------
+    request
+        The request whose run it belongs to; None in the run ``prompt``, or if that is no longer known.
+    returned_raws
+        The present URIs of the raws that were gone, by detector.
+    """
+
+    stored: StoredInputs
+    jobs: Stage
+    afterburner: Stage | None
+    request: RequestRecord | None
+    returned_raws: dict[int, str] = field(default_factory=dict)
+
+    @property
+    def needs_nothing(self) -> bool:
+        """Whether it is current, and has no record of attempts that could be cleared."""
+        return not any(stage and (stage.differences or stage.attempt_marks) for stage in (self.jobs, self.afterburner))
+
+    @property
+    def config(self) -> dict[str, dict[str, object]]:
+        """The settings that its request has changed, by payload."""
+        return dict(self.request.spec.config) if self.request and self.request.spec else {}
+
+    @property
+    def is_called_off(self) -> bool:
+        """Whether it belongs to a run that needs no afterburners any more."""
+        if self.jobs.key.run == PROMPT:
+            return False
+        return self.request is None or self.request.state in {
+            RequestState.CANCELLED,
+            RequestState.EXPIRED,
+            RequestState.REFUSED,
+        }
+
+
+class MarkedBatchReader:
+    """Compares the marked batches of one camera."""
+
+    def __init__(self, results: ResultsStore, camera: Camera, registry: PipelineRegistry) -> None:
+        self._results, self._camera, self._registry = results, camera, registry
+        self._marks = DueJobStore(results.engine)
+        self._chooser = CalibChooser(results)
+
+    def read(self, key: BatchKey, marks: Sequence[DueMark]) -> MarkedBatch | None:
+        """Return the work that a batch needs; None if it has no summary, or its pipeline is no longer defined."""
+        camera, pipeline = self._camera.name, self._registry.get(key.pipeline)
+        summary = self._results.latest_summary(camera, key.exposure_id, pipeline=key.pipeline, run=key.run)
+        if summary is None or pipeline is None:
+            return None
+
+        self._chooser.refresh()
+        stored = StoredInputs(self._results, self._camera, self._chooser, summary, pipeline)
+        dormant = self._marks.list_dormant(camera, run=key.run, exposure=key.exposure_id)
+        jobs = Stage(key, pipeline, [], _select_marks(dormant, key, DueReason.TRIED))
+        jobs.differences += _list_requested(stored, marks)
+        if key.run == PROMPT:
+            without_raws = {mark.detector for mark in _select_marks(dormant, key, DueReason.MISSING_RAW)}
+            differences = stored.list_differences(trusts_summary=not (jobs.differences or jobs.attempt_marks))
+            jobs.differences += [one for one in differences if self._is_repeated_unasked(one, without_raws)]
+
+        afterburner = None
+        if pipeline.after and (key.run == PROMPT or pipeline.after_runs == "every"):
+            after_key = key.model_copy(update={"pipeline": pipeline.after.name})
+            attempt_marks = _select_marks(dormant, after_key, DueReason.TRIED)
+            afterburner = Stage(after_key, pipeline.after, _list_missing_afterburners(stored), attempt_marks)
+
+        request = None if key.run == PROMPT else RequestArchive(self._results.engine).by_run(camera, key.run)
+        returned = {
+            mark.detector: uri for mark in marks if (uri := mark.details.get("raw_uri")) and mark.detector is not None
+        }
+        return MarkedBatch(stored, jobs, afterburner, request, returned)
+
+    def _is_repeated_unasked(self, difference: Difference, without_raws: set[int | None]) -> bool:
+        if difference.kind is Input.EXCLUSION:
+            return True
+        if difference.detector in without_raws:
+            return False  # It is compared again when its raw returns.
+        return difference.kind is Input.LOST_CALIB or (
+            difference.kind is Input.LATE_CALIB and self._camera.apply_late_calibs
+        )
+
+
+def _select_marks(marks: Sequence[DueMark], key: BatchKey, reason: DueReason) -> list[DueMark]:
+    return [mark for mark in marks if (mark.pipeline, mark.reason) == (key.pipeline, reason)]
+
+
+def _list_requested(stored: StoredInputs, marks: Sequence[DueMark]) -> list[Difference]:
+    """Return the jobs that are to run whatever their inputs are, and the summary that a later result calls for."""
+    summary, differences = stored.summary, []
+    has_succeeded = summary.finished - summary.not_redone.keys()
+    for mark in marks:
+        is_obsolete = "raw_uri" in mark.details and mark.detector in has_succeeded  # Its raw has arrived once more.
+        if mark.reason is DueReason.REPEAT and not is_obsolete and mark.detector not in summary.set_aside:
+            differences.append(Difference(Input.REQUEST, mark.detector, str(mark.id)))
+    if later_results := [mark.id for mark in marks if mark.reason is DueReason.RESULT]:
+        differences.append(Difference(Input.RESULT, None, str(max(later_results))))
+    return differences
+
+
+def _list_missing_afterburners(stored: StoredInputs) -> list[Difference]:
+    summary = stored.summary
+    if summary.n_afterburned >= summary.n_finished:
+        return []
+    counted = [result for detector, result in stored.results.items() if detector not in summary.set_aside]
+    differences = [
+        Difference(Input.RESULT, result.detector, str(result.finished_at))
+        for result in counted
+        if result.provenance.afterburner is None
+    ]
+    if summary.n_afterburned < len(counted) - len(differences):
+        differences.append(Difference(Input.RESULT, None, str(len(differences))))
+    return differences

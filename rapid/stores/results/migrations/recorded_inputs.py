@@ -1,0 +1,28 @@
+"""Remove the record of inputs from stored provenances, because version 0.10.0 refuses fields that it does not know."""
+
+from typing import Any
+
+import sqlalchemy as sa
+from alembic import op
+
+from rapid.stores.results.migrations.progress import Conversion
+
+ADDED_FIELDS = frozenset({"settings", "packages", "excluded_amps", "failed_steps", "read_results", "code"})
+
+
+def _without_added_fields(provenance: dict[str, Any]) -> dict[str, Any]:
+    kept = {name: value for name, value in provenance.items() if name not in ADDED_FIELDS}
+    return kept | ({"afterburner": _without_added_fields(kept["afterburner"])} if kept.get("afterburner") else {})
+
+
+def _convert(document: dict[str, Any], _row: sa.Row[Any]) -> dict[str, Any]:
+    provenance = document.get("provenance")
+    return document | {"provenance": _without_added_fields(provenance)} if provenance else document
+
+
+def remove_recorded_inputs() -> None:
+    """Rewrite the results, the summaries and the calibs that have the record."""
+    conversion = Conversion(op.get_bind())
+    for table_name in ("detector_result", "exposure_summary", "calib"):
+        conversion.rewrite_documents(table_name, _convert, select=lambda text: text.contains('"settings"'))
+    conversion.finish()
