@@ -65,6 +65,12 @@ class _Arrival:
             (self.header_end - other.header_end).total_seconds(),
         )
 
+    def has_pace_of(self, other: "_Arrival") -> bool:
+        """Return whether this exposure and another have arrived as far apart as they were taken."""
+        gap_s, header_gap_s = self.intervals_s(other)
+        tolerance_s = min(PACE_TOLERANCE * abs(header_gap_s), CLOCK_TOLERANCE_S)
+        return abs(header_gap_s) >= MIN_PACE_INTERVAL_S and abs(gap_s - header_gap_s) <= tolerance_s
+
 
 def get_modification_time(version: RawVersion | None) -> datetime | None:
     """Return when a file was written; None for an object in a bucket, which has an ETag of 32 characters or more."""
@@ -188,14 +194,11 @@ class CameraClock:
             gap_s, header_gap_s = arrival.intervals_s(other)
             lag_change_s = abs(gap_s - header_gap_s)
             is_other_live = not other.stamp.is_archival
-            has_pace = abs(header_gap_s) >= MIN_PACE_INTERVAL_S and lag_change_s <= min(
-                PACE_TOLERANCE * abs(header_gap_s), CLOCK_TOLERANCE_S
-            )
             has_same_clock = lag_change_s <= self._max_age_s
             is_clock_known_wrong = is_other_live and abs(other.stamp.clock_offset_s or 0.0) > CLOCK_TOLERANCE_S
             is_clock_just_set = is_other_live and is_date_plausible and gap_s <= self._max_age_s
             if (
-                has_pace
+                arrival.has_pace_of(other)
                 or (is_watched and not is_copied and (has_same_clock or is_clock_just_set))
                 or (
                     is_clock_known_wrong
@@ -214,7 +217,7 @@ class CameraClock:
         """
         stamp = replace(arrival.stamp, clock_offset_s=-arrival.lag_s)
         gap_s, header_gap_s = arrival.intervals_s(self._arrivals[-1] if self._arrivals else arrival)
-        is_sped_up = 0.0 <= gap_s < header_gap_s / 2
+        is_sped_up = 0.0 <= gap_s < abs(header_gap_s) / 2
         if arrival.is_ahead or (arrival.lag_s > CLOCK_TOLERANCE_S and not is_sped_up):
             stamp = replace(stamp, observed_at=stamp.arrived_at)
         return replace(arrival, stamp=stamp)
@@ -239,7 +242,7 @@ class CameraClock:
             is_before_correction = is_sorted_after and arrival.is_ahead and not newest.is_ahead
             return replace(arrival, stamp=replace(stamp, clock_epoch=stamp.clock_epoch - is_before_correction))
         if not is_sorted_after:
-            if is_copied and not (newest.is_ahead and not arrival.is_ahead):
+            if not self._shows_setback(arrival, newest, is_copied=is_copied):
                 return arrival  # The order of a copy means nothing.
             is_date_in_future = chronological_key(arrival.exposure_id) > chronological_key(newest.exposure_id)
             if is_date_in_future and self._arrivals[-1] is newest:
@@ -249,6 +252,19 @@ class CameraClock:
             earliest = newest.stamp.observed_at + timedelta(milliseconds=1)
             stamp = replace(stamp, observed_at=max(stamp.observed_at, earliest))
         return replace(arrival, stamp=stamp)
+
+    def _shows_setback(self, arrival: _Arrival, newest: _Arrival, *, is_copied: bool) -> bool:
+        """Whether an exposure that sorts before the newest one was taken after it, because a clock or a counter went back.
+
+        A copy can be as slow as a camera, so a pause between two files proves nothing. The newest exposure must be known to
+        have come from the camera: its header gave the time of its arrival, or it kept the pace of an earlier one.
+        """
+        if newest.is_ahead and not arrival.is_ahead:
+            return True
+        if is_copied or arrival.intervals_s(newest)[0] < arrival.duration_s / 2:  # No camera delivers that fast.
+            return False
+        is_newest_from_camera = newest.lag_s <= CLOCK_TOLERANCE_S or any(map(newest.has_pace_of, self._arrivals))
+        return is_newest_from_camera or arrival.header_end > newest.header_end
 
 
 def _sorts_after(arrival: _Arrival, other: _Arrival, *, now: datetime) -> bool:

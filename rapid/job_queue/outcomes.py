@@ -17,7 +17,7 @@ class OutcomeKind(StrEnum):
 
     FINISHED = "finished"
     RESCUED = "rescued"
-    """Finished after a failure."""
+    """Finished after a failure in the same series of attempts."""
     FAILED = "failed"
     DIED = "died"
     TRIAL = "trial"
@@ -35,6 +35,8 @@ class AttemptOutcome(NamedTuple):
         Real time; None after an error, and for a trial that has proved nothing.
     is_final
         Whether the job was given up.
+    is_first
+        Whether a failure begins a series of attempts. A retry by hand, or a job for another raw, is a new series.
     """
 
     kind: OutcomeKind
@@ -45,6 +47,7 @@ class AttemptOutcome(NamedTuple):
     duration_ms: float | None = None
     error: str = ""
     is_final: bool = False
+    is_first: bool = False
 
     @property
     def job_id(self) -> str:
@@ -89,6 +92,7 @@ def read_outcomes(prefix: str, *, after: str, wait_s: float) -> RedisOperation[t
                 duration_ms=float(fields["duration_ms"]) if fields.get("duration_ms") else None,
                 error=fields.get("error", ""),
                 is_final=fields.get("is_final") == "1",
+                is_first=fields.get("is_first") == "1",
             )
             for detector in fields.get("detectors", "0").split(",")
         ]

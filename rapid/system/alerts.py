@@ -88,6 +88,7 @@ def make_alert_senders(
     from rapid.publish.alerts.compose import AlertMessageComposer
     from rapid.publish.alerts.reports import EndedNights, ReportSender
     from rapid.publish.metrics import PublishMetrics
+    from rapid.stores.alerts.sent_reports import SentReportStore
     from rapid.stores.products.store import open_products
 
     store, receivers = AlertStore(results.engine), read_alerts(settings).receivers
@@ -101,7 +102,16 @@ def make_alert_senders(
                 load_camera(camera), results, products, requirements=settings.requirements, display_url=url
             )
             name = f"reports_{number}_{receiver.kind}"
-            senders.append(ReportSender(name, receiver, store, nights, may_send=may_send, metrics=options["metrics"]))
+            senders.append(
+                ReportSender(
+                    name,
+                    receiver,
+                    SentReportStore(results.engine),
+                    nights,
+                    may_send=may_send,
+                    metrics=options["metrics"],
+                )
+            )
     return senders
 
 

@@ -23,7 +23,7 @@ from rapid.definitions.exposure.processed_files import find_origin
 from rapid.errors import NotFoundError, RapidError, RawError, RefusedError, UnreadableRawError
 from rapid.outside.arrival.models import RawHeader
 from rapid.system.camera import load_and_register_camera
-from rapid.system.standalone.cache_folder import CacheFolder
+from rapid.system.standalone.cache_folder import ENTRY_ERRORS, CacheFolder
 from rapid.system.standalone.cache_key import describe_files, make_key, make_software_key
 from rapid.system.standalone.exposures import FileExposure, FileProblem, read_exposures
 
@@ -108,20 +108,19 @@ def _infer_or_recall(paths: Sequence[Path], folder: Path, cache: CacheFolder | N
     """Return the camera of some files. Its definition is taken from the cache if none of them has been touched since."""
     if cache is None:
         return _infer(paths, folder)
-    entry = make_key("camera", paths[0].absolute())
-    version = make_key(make_software_key(), paths, [list(describe_files(path.absolute())) for path in paths])
+    entry = make_key("camera", make_software_key(), paths, [list(describe_files(path.absolute())) for path in paths])
 
-    with contextlib.suppress(OSError, RapidError):
+    with contextlib.suppress(*ENTRY_ERRORS, RapidError):
         with cache.read(entry) as kept:
-            shutil.copytree(kept / version, folder)
+            kept.extractall(folder)
         if (recalled := _infer(paths, folder)).is_readable and not recalled.is_new:
             return recalled
     shutil.rmtree(folder, ignore_errors=True)
 
     inferred = _infer(paths, folder)
     if inferred.path is not None:
-        with contextlib.suppress(OSError), cache.write(entry) as draft:
-            shutil.copytree(folder, draft / version)
+        with contextlib.suppress(OSError):
+            cache.write(entry, {str(path.relative_to(folder)): path for path in folder.rglob("*")})
     return inferred
 
 

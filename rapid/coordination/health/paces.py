@@ -42,18 +42,15 @@ class Paces:
             elif outcome.kind is OutcomeKind.TRIAL and outcome.duration_ms is not None:
                 self._passes[outcome.worker].append(place)
 
-        # A worker without a job of an exposure counts with its last one, and one that is still busy with the longer time.
+        # A worker that is still busy with an exposure counts with the longer time.
         running: defaultdict[str, dict[str, float]] = defaultdict(dict)
         for worker in workers:
             if worker.job:
                 running[worker.job.batch][worker.id] = worker.job.elapsed_ms / max(worker.n_jobs, 1)
-        latest: defaultdict[str, dict[str, float]] = defaultdict(dict)
         self._by_batch: dict[str, tuple[dict[str, float], list[float]]] = {}
-        for batch in {**longest, **running}:
-            known = latest[find_pipeline(batch)]
-            known |= longest.get(batch, {})
-            paces = known | {name: ms for name, ms in running.get(batch, {}).items() if ms > known.get(name, 0.0)}
-            self._by_batch[batch] = paces, sorted(paces.values()) if known else []
+        for batch, known in longest.items():
+            paces = known | {name: ms for name, ms in running[batch].items() if ms > known.get(name, 0.0)}
+            self._by_batch[batch] = paces, sorted(paces.values())
 
     def explain(self, job: AttemptOutcome, place: int) -> str:
         """Return a clause on why a job is slow; empty if it is not. ``place`` is its index among the outcomes."""

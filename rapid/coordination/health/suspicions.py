@@ -1,7 +1,7 @@
 """Follow the outcomes of each worker, and say what speaks against it. Pure.
 
-A worker becomes a suspect by a job that it has failed and another has finished, or by a slow job. It then rests until it
-has passed a trial. It is named if it fails the trial, or a further job, before it has finished a job of that pipeline.
+A worker becomes a suspect by a job that it has failed and another has finished with the same inputs, or by a slow job. It
+then rests until it has passed a trial. It is named if it fails the trial, or a further job, before it has finished a job of that pipeline.
 """
 
 import statistics
@@ -63,6 +63,14 @@ class Suspicion:
         return min(FIRST_REST_MS * 2.0 ** min(self.n_faults - FAULTS_TO_BE_NAMED, 10), MAX_REST_MS)
 
 
+def _select_last_series(failures: list[tuple[int, AttemptOutcome]]) -> list[tuple[int, AttemptOutcome]]:
+    """Return the last failures of a job, which have had the same inputs. Anything may have been repaired before them."""
+    start = 0
+    for index, (_, failure) in enumerate(failures):
+        start = index + 1 if failure.is_final else index if failure.is_first else start
+    return failures[start:]
+
+
 class History:
     """The suspicions that follow from some outcomes, oldest first, and from the jobs that are running."""
 
@@ -99,7 +107,8 @@ class History:
 
     def _add_success(self, job: AttemptOutcome, place: int) -> None:
         pipeline, key = find_pipeline(job.batch), (job.batch, job.detector)
-        for failed_place, failure in self._failures.pop(key, ()):
+        failures = self._failures.pop(key, [])
+        for failed_place, failure in _select_last_series(failures) if job.kind is OutcomeKind.RESCUED else ():
             if failure.worker != job.worker:
                 self._refuted.add(failure)
                 if self._success_places.get((failure.worker, pipeline), -1) < failed_place:

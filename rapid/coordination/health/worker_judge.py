@@ -4,6 +4,7 @@ Only the leading head calls this, and the job queue carries out its decision. Al
 leader, or a worker's restart, changes nothing.
 """
 
+from collections import Counter
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 
@@ -13,6 +14,9 @@ from rapid.coordination.health.reports import ProcessReport
 from rapid.coordination.health.suspicions import History, Suspicion
 from rapid.job_queue.outcomes import AttemptOutcome, Ruling
 from rapid.job_queue.work import OddWorker, Work, WorkerFacts, find_pipeline
+
+MAX_RESTING_FRACTION = 0.25
+"""The part of a pool that may rest on suspicion, or one worker. A fault that more workers share is probably nobody's."""
 
 MAX_ABSENCE_MS = 60_000
 """Time for which an odd worker stays named after it has left, so that its restart does not resolve the warning."""
@@ -55,7 +59,7 @@ def judge_workers(
         for report in reports
         if report.role == "worker" and find_reason_to_step_back(report, reports, leader)
     }
-    suspects = {name for name, suspicion in history.suspicions.items() if suspicion.rests}
+    suspects = _choose_resting(work.workers, history)
     sound = [
         one
         for one in work.workers
@@ -75,6 +79,19 @@ def judge_workers(
     return WorkerDecision(
         tuple(rulings), odd_workers, tuple(history.list_given_up({worker.id for worker in odd_workers}))
     )
+
+
+def _choose_resting(workers: Sequence[WorkerFacts], history: History) -> set[str]:
+    """Return the suspects that should rest: those with the most faults, up to a part of each pool."""
+    sizes = Counter(pool for worker in workers for pool in worker.pools)
+    places = Counter({pool: max(int(MAX_RESTING_FRACTION * size), 1) for pool, size in sizes.items()})
+    suspects = [worker for worker in workers if (suspicion := history.suspicions.get(worker.id)) and suspicion.rests]
+    chosen = set()
+    for worker in sorted(suspects, key=lambda one: (not one.is_resting, -history.suspicions[one.id].n_faults, one.id)):
+        if all(places[pool] > 0 for pool in worker.pools):
+            places.subtract(worker.pools)
+            chosen.add(worker.id)
+    return chosen
 
 
 def _has_substitutes(worker: WorkerFacts, sound: Sequence[WorkerFacts]) -> bool:

@@ -72,5 +72,6 @@ def describe_code_changes(stored: CodeByStage, present: CodeByStage) -> list[str
     reasons: list[str] = []
     for stage, codes in stored.items():
         for code in codes:
-            reasons += min((list(code.list_changes(other)) for other in present.get(stage, ())), key=len, default=[])
+            changes = [list(code.list_changes(other)) for other in present.get(stage, ())]
+            reasons.extend(min(changes, key=len) if changes else ())
     return list(dict.fromkeys(reasons))

@@ -10,6 +10,7 @@
 --   first_us      the server's time of the first, as text
 --   by            the last failure of each worker, the newest first
 --   avoids_nodes  whether it waits for a worker on another node
+--   needs_node    whether it would be given up, but only one node has tried it, and another is alive
 --   is_doubted    whether it waits for a worker whose last job has not failed
 --   is_open       whether any worker may take it
 --   is_overdue    whether it has waited until its deadline, so that its next failure needs no confirmation
@@ -111,10 +112,23 @@ local function has_fresh_node(c, pool, failures)
   return n_fresh > 0
 end
 
+local function is_of_one_node(failures)
+  for _, failure in ipairs(failures.by) do
+    if failure.host ~= failures.by[1].host then
+      return false
+    end
+  end
+  return true
+end
+
 -- Whether another worker must try a job before its last failure counts. is_fatal says that it would be final.
 function Handover.needs_other_worker(c, batch, pool, failures, is_fatal)
   local is_overdue = failures.is_overdue
   failures.is_overdue, failures.is_doubted = nil, nil
+  failures.needs_node = is_fatal and is_of_one_node(failures) and has_fresh_node(c, pool, failures)
+  if failures.needs_node then
+    return true
+  end
   if (is_fatal and is_overdue) or not has_fresh_worker(c, pool, failures) then
     return false
   end
@@ -217,7 +231,8 @@ function Handover.choose_stand_in(c, job)
 end
 
 -- At the deadline of a job that was handed over, leave it to any worker. It goes on waiting for a busy worker whose last
--- job has not failed, if nothing shows that those that have failed it work. Returns its pool if it is queued anew.
+-- job has not failed, if nothing shows that those that have failed it work, and for a second node as long as there is
+-- one. Returns its pool if it is queued anew.
 function Handover.end_handover(c, job)
   local batch, detector = Base.split_job(job)
   local pool, failures = Base.read_batch(c, batch, "pool").pool, Handover.read_failures(c, batch, detector)
@@ -231,7 +246,10 @@ function Handover.end_handover(c, job)
 
   local may_wait = c.now - failures.since_ms < MAX_HANDOVER_MS and not is_confirmed(c, batch, failures)
   local wanted = { by = failures.by, is_doubted = true }
-  if may_wait and find_taker(c, redis.call("ZRANGE", c.P .. "active:" .. pool, 0, -1), wanted) then
+  if
+    (failures.needs_node and has_fresh_node(c, pool, failures))
+    or (may_wait and find_taker(c, redis.call("ZRANGE", c.P .. "active:" .. pool, 0, -1), wanted))
+  then
     failures.avoids_nodes = failures.avoids_nodes and has_fresh_node(c, pool, failures)
     Handover.write_failures(c, batch, detector, failures)
     Timers.set_timer(c, "O" .. job, c.now + HANDOVER_MS)

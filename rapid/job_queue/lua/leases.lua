@@ -187,12 +187,13 @@ function Leases.requeue_or_fail(c, batch, detector, id, how, error_json, is_dela
         or 0
     end
     local failure = failures.by[1]
-    Roster.record_outcome(
-      c,
-      failure.is_reported and "failed" or "died",
-      id,
-      { batch = batch, detectors = detector, error = failure.message, is_final = is_final and 1 or 0 }
-    )
+    Roster.record_outcome(c, failure.is_reported and "failed" or "died", id, {
+      batch = batch,
+      detectors = detector,
+      error = failure.message,
+      is_first = failures.n == 1 and 1 or 0,
+      is_final = is_final and 1 or 0,
+    })
   end
 
   if is_final then

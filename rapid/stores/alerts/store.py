@@ -211,15 +211,6 @@ class AlertStore(SqlStore):
         row = {"alert": alert_id, "destination": destination, "state": state, "sent_at": to_naive_utc(now)}
         self._upsert(alert_delivery, [row], ("alert", "destination"))
 
-    def record_report(self, day_obs: int, destination: str, *, now: datetime) -> None:
-        """Record that a destination has received a night's report. The negated night takes the place of an alert's id."""
-        self.record_delivery(-day_obs, destination, "report", now=now)
-
-    def list_report_destinations(self, day_obs: int) -> set[str]:
-        """Return the destinations that have received a night's report."""
-        rows = self._fetch(sa.select(_DELIVERY.destination).where(_DELIVERY.alert.in_([-day_obs])))
-        return {row.destination for row in rows}
-
     def _list(self, statement: sa.Select[Any]) -> list[Alert]:
         return [_row_to_alert(row) for row in self._fetch(statement)]
 

@@ -42,3 +42,11 @@ alert_delivery = Table(
     Column("state", String(16), nullable=False),
     Column("sent_at", DateTime, nullable=False),
 )
+
+sent_report = Table(
+    "sent_report",
+    metadata,
+    Column("day_obs", Integer, primary_key=True, autoincrement=False),
+    Column("destination", String(200), primary_key=True),
+    Column("document", JSON, nullable=False),
+)

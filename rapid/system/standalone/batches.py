@@ -1,15 +1,17 @@
 """Run the jobs of a batch (one pipeline on all detectors of an exposure) in child processes, without the job queue."""
 
 import asyncio
+import contextlib
 import os
-from collections.abc import Mapping
+from collections.abc import AsyncIterator, Mapping, Sequence
 
 from rapid.base.runtime.line_process import has_secrets
 from rapid.base.runtime.standby import can_fork, fork_standbys, release_standbys
+from rapid.base.runtime.tasks import cancel
 from rapid.definitions.exposure.expected_detectors import awaited_detectors
 from rapid.definitions.pipeline.store import default_pipeline_registry, load_pipeline
 from rapid.documents import from_attributes
-from rapid.errors import RapidError, Retry
+from rapid.errors import RapidError
 from rapid.head.batch_plans import plan_batches
 from rapid.head.batch_specs import make_batch_spec
 from rapid.job_queue.models import PROMPT, BatchKey, BatchSpec, GatherJob, Job
@@ -17,8 +19,12 @@ from rapid.stores.results.models import DetectorState, DetectorStatus, GatherRea
 from rapid.stores.results.store import ResultsStore
 from rapid.system.shared_modules import PAYLOAD_MODULES, load_shared_modules
 from rapid.system.standalone.exposures import FileExposure
-from rapid.worker.messages import ChildSettings
+from rapid.system.standalone.job_cache import JobCache, JobInputs
+from rapid.worker.messages import ChildReply, ChildSettings
 from rapid.worker.process import PayloadChild
+
+MIN_JOBS_PER_PROCESS = 4
+"""Minimum number of jobs for each additional payload process, because starting one takes as long as several jobs."""
 
 JobOutcomes = Mapping[int, dict[str, Scalar] | RapidError]
 """The metrics of each detector's job, or its error."""
@@ -27,15 +33,9 @@ JobOutcomes = Mapping[int, dict[str, Scalar] | RapidError]
 class JobFailedError(RapidError):
     """A payload could not process a raw."""
 
-    def __init__(self, message: str, *, code: str, is_permanent: bool) -> None:
+    def __init__(self, message: str, *, code: str) -> None:
         super().__init__(message)
         self.code = code  # type: ignore[misc]  # the code of the error in the payload process
-        self.is_permanent = is_permanent
-
-
-def is_permanent(error: RapidError) -> bool:
-    """Return whether a job would fail in the same way again."""
-    return isinstance(error, JobFailedError) and error.is_permanent
 
 
 def plan_exposure(exposure: FileExposure) -> list[BatchSpec]:
@@ -71,54 +71,85 @@ def fork_payload_processes(n_processes: int) -> None:
     fork_standbys(n_processes)
 
 
+def count_processes(n_jobs: int, *, n_workers: int) -> int:
+    """Return the number of payload processes that are worth starting for some jobs."""
+    return min(n_workers, 1 + n_jobs // MIN_JOBS_PER_PROCESS) if n_jobs else 0
+
+
 class JobPool:
     """Payload processes that run jobs in the order of their submission. A job that crashes or hangs does not affect the others.
 
-    Attributes
+    Parameters
     ----------
-    crc32s
-        The checksums that the processes have reported, by the URI of the raw.
+    n_workers
+        Maximum number of processes. They are started as the jobs call for them.
+    cache
+        The results of earlier runs; None runs all jobs.
     """
 
-    def __init__(self, settings: ChildSettings, results: ResultsStore, *, n_processes: int) -> None:
-        self._results = results
-        self._children = [PayloadChild(settings) for _ in range(n_processes)]
-        self.crc32s: dict[str, int] = {}
-        self._idle = list(self._children)
-        self._slots = asyncio.Semaphore(n_processes)
+    def __init__(
+        self, settings: ChildSettings, results: ResultsStore, *, n_workers: int, cache: JobCache | None = None
+    ) -> None:
+        self._settings, self._results, self._n_workers, self._cache = settings, results, n_workers, cache
+        self._children: list[PayloadChild] = []
+        self._idle: list[PayloadChild] = []
+        self._slots = asyncio.Semaphore(0)
+        self._n_jobs = 0
 
-    async def run(self, batch: BatchSpec) -> JobOutcomes:
-        """Run the jobs of a batch and store their results."""
-        outcomes = await asyncio.gather(*(self._run_job(batch, detector) for detector in batch.raws))
-        return dict(zip(batch.raws, outcomes, strict=True))
+    @contextlib.asynccontextmanager
+    async def submit(self, batches: Sequence[BatchSpec]) -> AsyncIterator[dict[BatchKey, "asyncio.Task[JobOutcomes]"]]:
+        """Start the jobs of some batches, which store their results. Those that remain at the end are cancelled."""
+        jobs = self._cache.describe_jobs(batches) if self._cache else []
+        inputs = {(job.batch.key, job.detector): job for job in jobs}
+        tasks = {batch.key: asyncio.create_task(self._run_batch(batch, inputs)) for batch in batches}
+        try:
+            yield tasks
+        finally:
+            await cancel(*tasks.values())
 
     async def close(self) -> None:
         """End the processes."""
         await asyncio.gather(*(child.kill() for child in self._children))
         release_standbys()
 
-    async def _run_job(self, batch: BatchSpec, detector: int) -> dict[str, Scalar] | RapidError:
+    async def _run_batch(self, batch: BatchSpec, inputs: Mapping[tuple[BatchKey, int], JobInputs]) -> JobOutcomes:
+        jobs = (self._get_outcome(batch, detector, inputs.get((batch.key, detector))) for detector in batch.raws)
+        return dict(zip(batch.raws, await asyncio.gather(*jobs), strict=True))
+
+    async def _get_outcome(
+        self, batch: BatchSpec, detector: int, inputs: JobInputs | None
+    ) -> dict[str, Scalar] | RapidError:
+        if self._cache and inputs and (result := self._cache.recall(inputs)):
+            self._results.put_result(result)
+            return result.metrics
+        try:
+            reply = await self.run_job(batch, detector)
+        except RapidError as error:
+            return error
+        if reply.result is None:
+            details = reply.error or {}
+            return JobFailedError(str(details.get("message")), code=str(details.get("code")))
+        await asyncio.to_thread(self._results.put_result, reply.result)
+        if self._cache and inputs:
+            self._cache.keep(inputs, reply.result, reply.raw_crc32)
+        return reply.result.metrics
+
+    async def run_job(self, batch: BatchSpec, detector: int) -> ChildReply:
+        """Run one job in the next free process. Raises `RapidError` if that process fails."""
+        self._n_jobs += 1
+        if len(self._children) < count_processes(self._n_jobs, n_workers=self._n_workers):
+            self._children.append(PayloadChild(self._settings))
+            self._idle.insert(0, self._children[-1])
+            self._slots.release()
+
         async with self._slots:
             child = self._idle.pop()
             try:
                 if child.pid is None:
                     await child.start()
-                response = await child.run(_make_job(batch, detector), timeout_s=batch.time_limit_ms / 1000)
-            except RapidError as error:
-                return error
+                return await child.run(_make_job(batch, detector), timeout_s=batch.time_limit_ms / 1000)
             finally:
                 self._idle.append(child)
-        if response.result is None:
-            details = response.error or {}
-            return JobFailedError(
-                str(details.get("message")),
-                code=str(details.get("code")),
-                is_permanent=details.get("retry") == Retry.NEVER,
-            )
-        if response.raw_crc32 is not None:
-            self.crc32s[batch.raws[detector]] = response.raw_crc32
-        await asyncio.to_thread(self._results.put_result, response.result)
-        return response.result.metrics
 
 
 def _make_job(batch: BatchSpec, detector: int) -> Job:

@@ -1,39 +1,35 @@
-"""The folder in which `rapid judge` keeps its stores between runs: one subfolder, an *entry*, for each series of files.
+"""The folder in which `rapid judge` keeps its work between runs.
 
-A run works on a copy of an entry, and replaces the entry by renaming. So a killed run leaves only a draft, which the next
-one deletes. Files that are never changed in place are hard links where the file system allows that.
+Each *entry* is a ZIP file, whose checksums reveal any damage. It gets its name by renaming, so that runs need no lock, and a
+killed run leaves only a draft, which a later one deletes.
 """
 
 import contextlib
-import fcntl
 import os
 import shutil
-from collections.abc import Iterator
+import tempfile
+from collections.abc import Iterator, Mapping
 from pathlib import Path
+from zipfile import BadZipFile, ZipFile
+
+from rapid.base.runtime.clock import utc_now
 
 CACHE_NAME = "rapid-judge"
-LOCK_NAME, DRAFT_NAME = "lock", "draft"
+ENTRY_SUFFIX = ".zip"
 
+MAX_DRAFT_AGE_S = 3600.0
+"""Time after its last change at which a draft no longer belongs to a living run."""
 
-def link_or_copy(source: str | Path, target: str | Path) -> None:
-    """Give a file a further name, or copy it to another file system."""
-    try:
-        os.link(source, target)
-    except OSError:
-        shutil.copy2(source, target)
-
-
-def list_file_sizes(folder: Path) -> dict[str, int]:
-    """Return the size of each file below a folder, by its relative path."""
-    paths = (Path(parent, name) for parent, _, names in os.walk(folder) for name in names)
-    return {str(path.relative_to(folder)): path.stat().st_size for path in paths}
+ENTRY_ERRORS = (OSError, BadZipFile, EOFError, KeyError, ValueError, NotImplementedError, RuntimeError)
+"""The errors that a missing or damaged entry can cause."""
 
 
 class CacheFolder:
-    """A private folder with a budget. The entries that were used longest ago are deleted first. Methods raise `OSError`."""
+    """A private folder with a budget. The entries that were used longest ago are deleted first."""
 
     def __init__(self, path: Path, *, budget_bytes: float) -> None:
-        self._path, self.budget_bytes = path, budget_bytes
+        self._path, self._budget_bytes = path, budget_bytes
+        self._n_written_bytes = 0
 
     @classmethod
     def of_user(cls, budget_mb: float) -> "CacheFolder | None":
@@ -50,37 +46,49 @@ class CacheFolder:
             return None
         return cls(path, budget_bytes=budget_mb * 1e6)
 
-    @contextlib.contextmanager
-    def _lock(self) -> Iterator[None]:
-        with (self._path / LOCK_NAME).open("a") as file:
-            fcntl.flock(file, fcntl.LOCK_EX)
-            yield
+    def list_names(self) -> list[str]:
+        """Return the names of all entries."""
+        return [path.stem for path in self._path.glob(f"*{ENTRY_SUFFIX}")]
 
     @contextlib.contextmanager
-    def read(self, name: str) -> Iterator[Path]:
-        """Yield the folder of an entry, which no other process changes meanwhile."""
-        with self._lock():
-            os.utime(self._path / name)
-            yield self._path / name
+    def read(self, name: str) -> Iterator[ZipFile]:
+        """Yield an entry. It and its members raise one of `ENTRY_ERRORS` if it is missing or damaged."""
+        path = self._path / f"{name}{ENTRY_SUFFIX}"
+        with ZipFile(path) as entry:
+            with contextlib.suppress(OSError):  # A read-only cache is still of use.
+                path.touch()
+            yield entry
 
-    @contextlib.contextmanager
-    def write(self, name: str) -> Iterator[Path]:
-        """Yield an empty folder, which then takes the place of an entry."""
-        draft, entry = self._path / DRAFT_NAME, self._path / name
-        with self._lock():
-            shutil.rmtree(draft, ignore_errors=True)
-            draft.mkdir()
-            try:
-                yield draft
-                shutil.rmtree(entry, ignore_errors=True)
-                draft.rename(entry)
-            finally:
-                shutil.rmtree(draft, ignore_errors=True)
-            self._trim()
+    def write(self, name: str, members: Mapping[str, str | Path]) -> None:
+        """Store an entry with some texts and files, unless this run has used up the budget. Raises `OSError`."""
+        n_bytes = sum(len(one) if isinstance(one, str) else one.stat().st_size for one in members.values())
+        if self._n_written_bytes + n_bytes > self._budget_bytes:
+            return
+        self._n_written_bytes += n_bytes
 
-    def _trim(self) -> None:
+        descriptor, draft = tempfile.mkstemp(dir=self._path, suffix=".draft")
+        try:
+            with os.fdopen(descriptor, "wb") as file, ZipFile(file, "w", strict_timestamps=False) as entry:
+                for member, content in members.items():
+                    entry.writestr(member, content) if isinstance(content, str) else entry.write(content, member)
+            Path(draft).rename(self._path / f"{name}{ENTRY_SUFFIX}")
+        finally:
+            Path(draft).unlink(missing_ok=True)
+
+    def trim(self) -> None:
+        """Delete the entries beyond the budget, and whatever else has been left in the folder."""
+        entries: list[tuple[int, int, Path]] = []
+        for path in self._path.iterdir() if self._n_written_bytes else ():
+            with contextlib.suppress(OSError):  # Another run may be deleting it.
+                status = path.stat()
+                if path.suffix == ENTRY_SUFFIX:
+                    entries.append((status.st_mtime_ns, status.st_size, path))
+                elif utc_now().timestamp() - status.st_mtime > MAX_DRAFT_AGE_S:
+                    shutil.rmtree(path) if path.is_dir() else path.unlink()
+
         n_bytes = 0
-        for entry in sorted(filter(Path.is_dir, self._path.iterdir()), key=lambda path: -path.stat().st_mtime_ns):
-            n_bytes += sum(list_file_sizes(entry).values())
-            if n_bytes > self.budget_bytes:
-                shutil.rmtree(entry)
+        for _, size, path in sorted(entries, reverse=True):
+            n_bytes += size
+            if n_bytes > self._budget_bytes:
+                with contextlib.suppress(OSError):
+                    path.unlink()

@@ -6,15 +6,12 @@ of an exposure depend on those before it. The exposures of the sky are judged on
 """
 
 import asyncio
-import contextlib
-import uuid
-from collections.abc import AsyncIterator, Iterable, Sequence
+from collections.abc import Iterable, Sequence
 from datetime import timedelta
 from itertools import groupby, product
 from pathlib import Path
 
 from payloads.verdict.judge import is_judged_by_features
-from payloads.verdict.requirements import load_requirements
 from rapid.base.runtime.clock import utc_now
 from rapid.base.runtime.process_start import end_startup
 from rapid.base.text.plurals import pluralize
@@ -30,7 +27,7 @@ from rapid.gather.wavefront import WavefrontStep
 from rapid.head.calibs.build_inputs import find_blocking_reason
 from rapid.head.calibs.decide import choose_builds
 from rapid.head.calibs.planner import BuildPlanner
-from rapid.job_queue.models import PROMPT, BatchKey, BatchSpec
+from rapid.job_queue.models import PROMPT, BatchSpec
 from rapid.stores.calibs.chooser import CalibChooser
 from rapid.stores.calibs.explain import CalibUse, explain_calibs
 from rapid.stores.calibs.night_flats import describe_night_flats
@@ -40,11 +37,18 @@ from rapid.stores.results.store import ResultsStore, open_results
 from rapid.system.first_compilation import assist_first_compilation
 from rapid.system.limit_files import check_requirements, check_thresholds
 from rapid.system.settings import RoleSettings
-from rapid.system.standalone.batches import JobOutcomes, JobPool, fork_payload_processes, make_gather_job, plan_exposure
+from rapid.system.standalone.batches import (
+    JobOutcomes,
+    JobPool,
+    count_processes,
+    fork_payload_processes,
+    make_gather_job,
+    plan_exposure,
+)
 from rapid.system.standalone.cache_folder import CacheFolder
 from rapid.system.standalone.cache_key import make_key, make_setup_key
 from rapid.system.standalone.exposures import FileExposure, FileProblem
-from rapid.system.standalone.journal import RunJournal, RunKeys
+from rapid.system.standalone.job_cache import CALIBS_FOLDER, PRODUCTS_FOLDER, JobCache, count_new_jobs
 from rapid.system.standalone.observers import ObserversWord
 from rapid.system.standalone.reporting import CalibNotes, HindsightReporter, ResultCallbacks, UnjudgedExposure
 from rapid.system.worker_count import count_default_workers
@@ -52,9 +56,6 @@ from rapid.worker.messages import ChildSettings
 
 CALIBRATION_ORDER = (ImageType.BIAS, ImageType.DARK, ImageType.FLAT, ImageType.SPOT)
 """Exposures of each type are corrected with the calibs of the types before it."""
-
-MIN_JOBS_PER_PROCESS = 4
-"""Minimum number of jobs for each additional payload process, because starting one takes as long as several jobs."""
 
 
 async def judge_exposures(
@@ -83,17 +84,19 @@ async def judge_exposures(
     observers
         What observers have said about the exposures and their nights.
     cache
-        Where the stores are kept for later runs. The results do not depend on it.
+        Where the results of the jobs are kept for later runs. The results do not depend on it.
     """
     camera = exposures[0].camera
     settings = settings.model_copy(update={"camera": camera.name})
     plan = _Plan(exposures, observers or ObserversWord())
     cache = None if solves else cache  # The solver depends on files and on its timeout.
-    journal = plan.open_journal(settings, folder, cache)
+    setup_key = (
+        make_setup_key(camera, settings, {path for one in exposures for path in one.paths.values()}) if cache else ""
+    )
     child_settings = ChildSettings(
         results_url=str(folder / "results.sqlite"),
-        products_url=str(folder / "products"),
-        calibs_path=folder / "calibs",
+        products_url=str(folder / PRODUCTS_FOLDER),
+        calibs_path=folder / CALIBS_FOLDER,
         thresholds=check_thresholds(settings),
         templates=settings.templates.absolute() if settings.templates else None,
         camera=camera.name,
@@ -111,8 +114,9 @@ async def judge_exposures(
     steps = list_summary_steps(monitor=monitor, thresholds=child_settings.thresholds, visits=visits)
 
     n_workers = n_workers or count_default_workers(camera)
-    n_processes = min(n_workers, 1 + n_jobs // MIN_JOBS_PER_PROCESS) if (n_jobs := journal.count_jobs()) else 0
-    fork_payload_processes(n_processes)
+    batches = plan.list_batches(exposures)
+    n_jobs = count_new_jobs(cache, setup_key, batches) if cache else sum(len(batch.raws) for batch in batches)
+    fork_payload_processes(count_processes(n_jobs, n_workers=n_workers))
     end_startup()
     with open_results(child_settings.results_url) as results:
         products = open_products(child_settings.products_url)
@@ -125,16 +129,18 @@ async def judge_exposures(
             draws_mosaics=False,
             defers_verdicts=True,
         )
-        pool = JobPool(child_settings, results, n_processes=n_processes)
+        job_cache = cache and JobCache(cache, setup_key, results, folder, make_key(plan.word_on_calibrations.rows))
+        pool = JobPool(child_settings, results, n_workers=n_workers, cache=job_cache)
         hindsight = HindsightReporter(results, callbacks.on_verdict, requirements=check_requirements(settings))
         try:
             async with assist_first_compilation(callbacks.on_note):
-                processor = _CameraProcessor(plan, journal, results, pool, summary_maker, hindsight, callbacks)
+                processor = _CameraProcessor(plan, results, pool, summary_maker, hindsight, callbacks)
                 await processor.run(builds_calibs=settings.build_calibs)
-            journal.save()
         finally:
             await pool.close()
             await visits.close()
+            if cache:
+                cache.trim()
             hindsight.finish()
 
 
@@ -165,44 +171,12 @@ class _Plan:
         ]
         self.calibrations = [exposure for _, of_type in self.rounds for exposure in of_type]
         self.sky = [exposure for exposure in exposures if exposure.info.image_type not in CALIBRATION_ORDER]
-        self.word_on_calibrations, self.word_on_sky = observers.split(
-            {one.info.exposure_id for one in self.calibrations}
-        )
+        self.observers = observers
+        self.word_on_calibrations, _ = observers.split({one.info.exposure_id for one in self.calibrations})
 
     def list_batches(self, exposures: Iterable[FileExposure]) -> list[BatchSpec]:
         """Return the batches of some exposures."""
         return [batch for exposure in exposures for batch in self.batches[exposure.info.exposure_id]]
-
-    def open_journal(self, settings: RoleSettings, folder: Path, cache: CacheFolder | None) -> RunJournal:
-        """Return the journal of the run, after filling its folder with what an earlier run has left."""
-        keys = self._make_keys(settings) if cache else RunKeys("", "", "")
-        journal = RunJournal(
-            cache, keys, folder, calibrations=self.list_batches(self.calibrations), sky=self.list_batches(self.sky)
-        )
-        journal.restore()
-        return journal
-
-    def _make_keys(self, settings: RoleSettings) -> RunKeys:
-        def name(exposure: FileExposure) -> object:
-            # An exposure of the sky only ends a sequence. Notes on the masters name the files as the user has.
-            info = exposure.info
-            is_calibration = info.image_type in CALIBRATION_ORDER
-            return (
-                (info.exposure_id, exposure.files, exposure.quarantined)
-                if is_calibration
-                else (info.day_obs, info.image_type)
-            )
-
-        calibrated = [exposure for night, _ in self.rounds for exposure in night]
-        sequences = [key for key, _ in groupby(map(name, calibrated))]
-        requirements = load_requirements(check_requirements(settings))
-        unreadable = {exposure.info.exposure_id: exposure.quarantined for exposure in self.sky if exposure.quarantined}
-        seeing = settings.seeing_monitor and uuid.uuid4()  # Its values may have changed.
-        return RunKeys(
-            entry=make_key(self.camera.name, sorted(self.exposures[0].paths)),
-            calibration=make_key(make_setup_key(self.camera, settings), sequences, self.word_on_calibrations.rows),
-            summary=make_key(requirements, self.word_on_sky.limits, self.word_on_sky.rows, unreadable, seeing),
-        )
 
 
 class _CameraProcessor:
@@ -211,14 +185,13 @@ class _CameraProcessor:
     def __init__(
         self,
         plan: _Plan,
-        journal: RunJournal,
         results: ResultsStore,
         pool: JobPool,
         summary_maker: SummaryMaker,
         hindsight: HindsightReporter,
         callbacks: ResultCallbacks,
     ) -> None:
-        self._plan, self._camera, self._journal = plan, plan.camera, journal
+        self._plan, self._camera = plan, plan.camera
         self._results = results
         self._pool = pool
         self._summary_maker = summary_maker
@@ -227,32 +200,20 @@ class _CameraProcessor:
         self._pipeline_registry = default_pipeline_registry()
         self._chooser, self._calib_notes = CalibChooser(results), CalibNotes()
         self._first_files = {exposure.info.exposure_id: exposure.files[0] for exposure in plan.exposures}
-        self._build_notes: list[str] = []
         self._processed_exposures: set[int] = set()
         self._started_builds: dict[tuple[str, int], bool] = {}
 
     async def run(self, *, builds_calibs: bool) -> None:
         """Process the calibration exposures, and then the sky exposures."""
-        plan, journal, recorded = self._plan, self._journal, self._journal.journal
-        if not journal.has_calibrations:
-            plan.word_on_calibrations.store(self._results, self._camera.name)
-        for index, (night, exposures) in enumerate(plan.rounds):
+        plan = self._plan
+        plan.observers.store(self._results, self._camera.name)
+        for night, exposures in plan.rounds:
             await self._process(exposures)
-            if not journal.has_calibrations:
-                self._build_notes = []
-                if builds_calibs:
-                    await self._build_calibs(night)
-                recorded.build_notes.append(self._build_notes)
-                recorded.has_builds = bool(self._started_builds)
-            for note in recorded.build_notes[index]:
-                self._callbacks.on_note(note)
-        journal.finish_calibrations()
+            if builds_calibs:
+                await self._build_calibs(night)
 
-        if not journal.has_sky_summaries:
-            plan.word_on_sky.store(self._results, self._camera.name)
-        journal.copy_results(self._results)
         await self._process(plan.sky)
-        if recorded.has_builds:
+        if self._started_builds:
             self._report_flats(night[0].info.day_obs for night in plan.nights)
 
     def _report_flats(self, days: Iterable[int]) -> None:
@@ -261,41 +222,17 @@ class _CameraProcessor:
             for sentence in describe_night_flats(self._results, self._camera, summaries):
                 self._callbacks.on_note(sentence)
 
-    @contextlib.asynccontextmanager
-    async def _submit(self, batches: Sequence[BatchSpec]) -> AsyncIterator[dict[BatchKey, "asyncio.Task[JobOutcomes]"]]:
-        """Submit batches to the pool; cancel those that remain at the end."""
-        tasks = {batch.key: asyncio.create_task(self._pool.run(batch)) for batch in batches}
-        try:
-            yield tasks
-        finally:
-            for task in tasks.values():
-                task.cancel()
-            await asyncio.gather(*tasks.values(), return_exceptions=True)
-
     async def _process(self, exposures: Sequence[FileExposure]) -> None:
-        journal = self._journal
-        async with self._submit(
-            [one for one in self._plan.list_batches(exposures) if not journal.has_results(one)]
-        ) as tasks:
+        async with self._pool.submit(self._plan.list_batches(exposures)) as tasks:
             for exposure in exposures:
                 for batch in self._plan.list_batches([exposure]):
-                    if batch.key in tasks:
-                        outcomes = await tasks[batch.key]
-                        journal.record(batch, outcomes, self._pool.crc32s)
-                        del tasks[batch.key]
-                    else:
-                        outcomes = journal.recall_outcomes(batch)
-                    summary = await asyncio.to_thread(self._summarise, exposure, batch, outcomes)
+                    outcomes = await tasks[batch.key]
+                    del tasks[batch.key]
+                    gather_job = make_gather_job(batch, outcomes, exposure.quarantined)
+                    summary = await asyncio.to_thread(self._summary_maker.make_summary, gather_job)
                 self._report(exposure, batch, outcomes, summary)
                 self._processed_exposures.add(summary.exposure)
                 self._callbacks.on_exposure_done()
-
-    def _summarise(self, exposure: FileExposure, batch: BatchSpec, outcomes: JobOutcomes) -> ExposureSummary:
-        if self._journal.has_summary(batch):
-            key = batch.key
-            if stored := self._results.latest_summary(batch.camera, key.exposure_id, pipeline=key.pipeline):
-                return stored
-        return self._summary_maker.make_summary(make_gather_job(batch, outcomes, exposure.quarantined))
 
     def _report(
         self, exposure: FileExposure, batch: BatchSpec, outcomes: JobOutcomes, summary: ExposureSummary
@@ -348,17 +285,16 @@ class _CameraProcessor:
             self._started_builds |= {group.key: True for group in due_groups}
             for group in due_groups:
                 if reason := find_blocking_reason(results, camera, group):
-                    self._build_notes.append(
+                    self._callbacks.on_note(
                         f"{self._name_calib(group.kind, group.exposure_ids[-1], len(group.exposure_ids))} is not applied: {reason}"
                     )
             batches = [batch for group in due_groups if (batch := planner.plan_build(group)) and batch.raws]
-            async with self._submit(batches) as tasks:
+            async with self._pool.submit(batches) as tasks:
                 for batch in batches:
                     outcomes = await tasks.pop(batch.key)
                     summary = await asyncio.to_thread(
                         self._summary_maker.make_summary, make_gather_job(batch, outcomes, {})
                     )
-                    self._journal.record_builds(outcomes)
                     self._report_build(batch, outcomes, summary)
 
     def _report_build(self, batch: BatchSpec, outcomes: JobOutcomes, summary: ExposureSummary) -> None:
@@ -367,9 +303,7 @@ class _CameraProcessor:
         built = [outcome for outcome in outcomes.values() if isinstance(outcome, dict)]
         calib = self._name_calib(name_built_calib(batch.key.pipeline), batch.key.exposure_id, len(batch.inputs))
         if change := summary.metrics.get("calib_change"):
-            self._build_notes.append(
-                f"{calib} has a rival, and each exposure of the sky chooses between them. {change}"
-            )
+            self._callbacks.on_note(f"{calib} has a rival, and each exposure of the sky chooses between them. {change}")
 
         states = {metrics.get("calib_state") for metrics in built if "calib_change" not in metrics}
         if states - {CalibState.CERTIFIED.value}:
@@ -379,7 +313,7 @@ class _CameraProcessor:
                 else "it failed its verification"
             )
         if reasons:
-            self._build_notes.append(f"{calib} is not applied: {reasons[0]}")
+            self._callbacks.on_note(f"{calib} is not applied: {reasons[0]}")
 
     def _name_calib(self, kind: str, last_exposure_id: int, n_inputs: int) -> str:
         """Return the name of a calib for a message, with the file of its last exposure."""

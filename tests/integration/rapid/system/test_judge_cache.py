@@ -1,6 +1,8 @@
 """With its cache, `rapid judge` measures only what has changed, and gives exactly the results of a first run."""
 
 import asyncio
+import csv
+import io
 import itertools
 import os
 import stat
@@ -16,11 +18,12 @@ from astropy.io import fits
 from payloads.verdict.grades import Judgement
 from rapid.cli.judge.cameras import sort_by_camera
 from rapid.cli.judge.output import describe_exposure
+from rapid.definitions.exposure.detector_files import split_uri
 from rapid.stores.nightlog.store import NightLog
 from rapid.stores.results.store import open_results
 from rapid.system.settings import make_settings
 from rapid.system.standalone.batches import JobPool
-from rapid.system.standalone.cache_folder import DRAFT_NAME, CacheFolder
+from rapid.system.standalone.cache_folder import CacheFolder
 from rapid.system.standalone.judge import judge_exposures
 from rapid.system.standalone.observers import ExposureRemarks, ObserversWord
 from rapid.system.standalone.reporting import ResultCallbacks
@@ -58,11 +61,13 @@ class Folder:
         (root / "cache").mkdir()
         self.cache, self._monkeypatch = CacheFolder(root / "cache", budget_bytes=1e9), monkeypatch
 
-        def run(pool, batch, run_batch=JobPool.run):
-            self._measured |= {Path(uri).stem for uri in batch.raws.values()}
-            return run_batch(pool, batch)
+        def run_job(pool, batch, detector, run=JobPool.run_job):
+            self._measured.add(
+                batch.key.pipeline if batch.key.is_build else Path(split_uri(batch.raws[detector])[0]).stem
+            )
+            return run(pool, batch, detector)
 
-        monkeypatch.setattr(JobPool, "run", run)
+        monkeypatch.setattr(JobPool, "run_job", run_job)
 
     def judge(self, *, cached=True, observers=None, **settings):
         self._monkeypatch.setenv("RAPID_CAMERA_PATH", "")  # so that the inferred camera is forgotten
@@ -124,10 +129,24 @@ def test_only_added_changed_and_corrected_files_are_measured(folder):
     assert folder.check() == set()
 
 
-def test_after_a_change_of_a_calibration_everything_is_measured(folder):
-    everything = folder.judge().measured
+def test_a_changed_calibration_has_its_master_and_the_users_of_that_made_again(folder):
+    folder.judge()
     write_raw(folder.raws, N_BIASES - 1, seed=1)
-    assert folder.check() == everything
+    assert folder.check() == {"04", "build_bias", "05", "06", "07", "08"}
+
+
+@pytest.mark.parametrize("keys", [{}, {"DATE-OBS": "2026-11-20"}], ids=["with starts", "numbered by their names"])
+def test_subsets_and_supersets_share_the_measurements(folder, keys):
+    for path in folder.raws.iterdir():
+        path.unlink()
+    for number in range(10, 14):
+        write_raw(folder.raws, number, FILTER="L", **keys)
+    folder.judge()
+    for name in ("10", "12", "13"):
+        (folder.raws / f"{name}.fits").unlink()
+        assert folder.judge().measured == set()
+    write_raw(folder.raws, 9, FILTER="R", **keys)
+    assert folder.check() == {"09"}
 
 
 def test_other_limits_and_grades_need_no_measurement(folder, tmp_path):
@@ -150,31 +169,93 @@ def test_other_limits_and_grades_need_no_measurement(folder, tmp_path):
     assert folder.judge().output[-1]["grade"] == "good"
 
 
-@pytest.mark.parametrize("pattern", ["journal.json", "measured.sqlite", "calibs/**/*.fits"])
-def test_a_damaged_entry_and_the_draft_of_a_killed_run_are_replaced(folder, pattern):
+def test_damaged_entries_are_made_again(folder):
     first = folder.judge()
-    (damaged,) = (folder.root / "cache").glob(f"*/{pattern}")
-    damaged.write_bytes(damaged.read_bytes()[:100])
-    (folder.root / "cache" / DRAFT_NAME / "products").mkdir(parents=True)
+    for entry in (folder.root / "cache").iterdir():
+        content = bytearray(entry.read_bytes())
+        content[len(content) // 2 : len(content) // 2 + 64] = bytes(range(64))
+        entry.write_bytes(content)
 
     assert folder.judge() == first
-    assert not (folder.root / "cache" / DRAFT_NAME).exists()
+    assert folder.judge() == Run(first.output, set())
 
 
-def test_the_entries_that_were_used_longest_ago_make_room(tmp_path):
-    cache = CacheFolder(tmp_path, budget_bytes=250)
+PLUGIN = """
+import pathlib
+import second_module
+from payloads.plugin import PayloadConfig
+
+
+class Scale:
+    name, version = "scale", "1"
+
+    class Config(PayloadConfig):
+        tables: str = "tables"
+
+    def __init__(self, config):
+        self.config = config
+
+    def run(self, frame):
+        factor = second_module.FACTOR * float(pathlib.Path(self.config.tables, "factor").read_text())
+        frame.metrics["psf_fwhm_arcsec"] *= factor
+"""
+
+
+@pytest.mark.slow("judges a folder five times, each in a new process")
+def test_all_files_of_a_plugin_count_and_its_crash_is_not_kept(folder, tmp_path):
+    files = {
+        "site/scale-1.dist-info/METADATA": "Metadata-Version: 2.1\nName: scale\nVersion: 1\n",
+        "site/scale-1.dist-info/entry_points.txt": "[rapid.payloads]\nscale = scale:Scale\n",
+        "site/scale.py": PLUGIN.replace("factor = ", "pathlib.Path('unlocked').read_text()\n        factor = "),
+        "site/second_module.py": "FACTOR = 1",
+        "tables/factor": "1",
+        "pipelines/site.yaml": "pipelines: [{name: quicklook, extends: quicklook, steps: [{payload: scale}]}]",
+    }
+    for name, text in files.items():
+        (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
+        (tmp_path / name).write_text(text)
+    environment = make_environment(tmp_path) | {
+        "RAPID_PIPELINE_PATH": "pipelines",
+        "PYTHONPATH": str(tmp_path / "site"),
+    }
+
+    def measure() -> float:
+        done = run_rapid("judge", "raws/08.fits", "--csv", cwd=folder.root, env=environment)
+        return float(next(csv.DictReader(io.StringIO(done.stdout)))["fwhm_arcsec"])
+
+    crashed = run_rapid("judge", "raws/08.fits", cwd=folder.root, env=environment)
+    assert "unlocked" in crashed.stdout + crashed.stderr
+    (tmp_path / "unlocked").touch()
+    fwhm = measure()
+    (tmp_path / "tables/factor").write_text("2")
+    assert measure() == pytest.approx(2 * fwhm, rel=0.02)
+    (tmp_path / "site/second_module.py").write_text("FACTOR = 1.5")
+    assert measure() == pytest.approx(3 * fwhm, rel=0.02)
+
+
+def test_the_entries_that_were_used_longest_ago_and_old_drafts_make_room(tmp_path):
     for age, name in enumerate("abc"):
-        with cache.write(name) as draft:
-            (draft / "file").write_bytes(bytes(100))
-        os.utime(tmp_path / name, (age, age))
+        cache = CacheFolder(tmp_path, budget_bytes=2500)
+        cache.write(name, {"file": "x" * 1000})
+        os.utime(tmp_path / f"{name}.zip", (age, age))
         with cache.read("a"):
             pass
-    assert sorted(path.name for path in tmp_path.iterdir() if path.is_dir()) == ["a", "c"]
+    for name in ("killed.draft", "living.draft"):
+        (tmp_path / name).touch()
+    os.utime(tmp_path / "killed.draft", (0, 0))
+
+    cache.trim()
+    assert sorted(path.name for path in tmp_path.iterdir()) == ["a.zip", "c.zip", "living.draft"]
+
+
+def make_environment(folder):
+    environment = make_clean_environment() | {JUDGE_CACHE_VARIABLE: "100", "XDG_CACHE_HOME": str(folder / "home")}
+    environment.setdefault("NUMBA_CACHE_DIR", os.environ["XDG_CACHE_HOME"])  # The kernels are not compiled again.
+    return environment
 
 
 def test_concurrent_commands_share_a_private_cache_that_can_be_switched_off(folder, tmp_path):
-    environment = make_clean_environment() | {JUDGE_CACHE_VARIABLE: "100", "XDG_CACHE_HOME": str(tmp_path / "home")}
-    environment.setdefault("NUMBA_CACHE_DIR", os.environ["XDG_CACHE_HOME"])  # The kernels are not compiled again.
+    environment = make_environment(tmp_path)
 
     def judge(*options):
         done = run_rapid("judge", "raws", "--csv", "--workers", "1", *options, cwd=folder.root, env=environment)
@@ -186,4 +267,4 @@ def test_concurrent_commands_share_a_private_cache_that_can_be_switched_off(fold
     with ThreadPoolExecutor(2) as threads:
         assert [run.result() for run in [threads.submit(judge) for _ in range(3)]] == [expected] * 3
     assert stat.S_IMODE(cache.stat().st_mode) == 0o700
-    assert list(cache.glob("*/journal.json"))
+    assert list(cache.glob("*-*.zip"))

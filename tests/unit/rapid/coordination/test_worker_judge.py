@@ -13,17 +13,21 @@ KINDS = {"+": OutcomeKind.FINISHED, "-": OutcomeKind.FAILED, "!": OutcomeKind.FA
 def tell(story: str) -> list[AttemptOutcome]:
     """Return outcomes, a tenth of a second apart, from words such as ``a+1.0`` (worker, sign, exposure, detector).
 
-    The signs are + (finished), - (failed), ! (given up), x (died), p (trial passed) and f (trial failed). A word may end
-    with a colon and a duration in seconds, and with a slash and another pipeline.
+    The signs are + (finished), - (failed), ! (given up), x (died), p (trial passed), f (trial failed) and * (finished
+    with another raw). A word may end with a colon and a duration in seconds, and with a slash and another pipeline.
     """
-    outcomes = []
+    outcomes, failing = [], set()
     for place, word in enumerate(story.split()):
         word, _, pipeline = word.partition("/")
         word, _, seconds = word.partition(":")
         worker, sign, (exposure, detector) = word[0], word[1], word[2:].split(".")
+        job = exposure, detector, pipeline
+        has_failed = job in failing and sign != "*"
+        failing = failing | {job} if sign in "-x" else failing - {job} if sign in "+*!" else failing
+        sign = sign.replace("*", "+")
         outcomes.append(
             AttemptOutcome(
-                kind=KINDS.get(sign, OutcomeKind.TRIAL),
+                kind=OutcomeKind.RESCUED if sign == "+" and has_failed else KINDS.get(sign, OutcomeKind.TRIAL),
                 worker=worker,
                 at_ms=100.0 * place,
                 batch=f"prompt.{exposure}.{pipeline or 'quicklook'}",
@@ -31,6 +35,7 @@ def tell(story: str) -> list[AttemptOutcome]:
                 duration_ms=1000 * float(seconds or 0.5) if sign in "+p" else None,
                 error="" if sign in "+p" else "no library",
                 is_final=sign == "!",
+                is_first=sign in "-x!" and not has_failed,
             )
         )
     return outcomes
@@ -62,7 +67,10 @@ STORIES = {
     "a failed trial while the other fails too": ("a-1.0 b+1.0 b-2.0 af1.0", "a", ""),
     "a repaired worker": ("a-1.0 b+1.0 af1.0 ap1.0", "", ""),
     "a fault that trials miss": ("a-1.0 b+1.0 ap1.0 a-2.0 b+2.0 ap2.0 a-3.0 b+3.0 ap3.0", "", "a"),
-    "two pods of a node": ("a-1.0 b-1.0 c+1.0 af1.0 bf1.0", "ab", "ab"),
+    "two pods of a node": ("a-1.0 b-1.0 c+1.0 af1.0 bf1.0", "a", "ab"),
+    "repaired raws": (" ".join(f"a+{n}.1 a-{n}.0 b*{n}.0" for n in range(1, 5)), "", ""),
+    "a retry by hand": ("a-1.0 b!1.0 c+1.0 a-2.0 b!2.0 c+2.0", "", ""),
+    "a second series of attempts": ("a-1.0 b!1.0 b-1.0 c+1.0", "b", ""),
     "one death": ("ax1.0 b+1.0 ap1.0 a+2.0", "", ""),
     "a death in every job": ("ax1.0 b+1.0 af1.0", "a", "a"),
     "a failure in every third job": ("a+1.0 a-1.1 b+1.1 a+2.0 a+2.2 a-2.1 b+2.1 a+3.0 a+3.2 a-3.1 b+3.1 a+4.0", "", "a"),
@@ -71,6 +79,7 @@ STORIES = {
     "a slow worker": ("b+1.1 c+1.2 a+1.0:3", "a", ""),
     "a slow trial": ("b+1.1 c+1.2 a+1.0:3 ap1.2:3", "a", "a"),
     "a slow exposure": ("a+1.0 b+1.1 c+1.2 a+2.0:4 b+2.1:4 c+2.2:4", "", ""),
+    "a slow exposure of one CCD": ("a+1.0:0.4 b+2.0:0.4 c+3.0:2 c+4.0:2", "", ""),
     "a crowded CCD": (CROWDED, "", ""),
     "a delay that harms nothing": ("b+1.1:0.1 c+1.2:0.1 a+1.0:0.9", "", ""),
     "a long build": ("b+1.1/build_bias c+1.2/build_bias a+1.0:30/build_bias", "", ""),
@@ -87,6 +96,13 @@ def test_who_rests_and_who_is_named(story, resting, named):
 @pytest.mark.parametrize(("pinned", "resting"), [("bc", ""), ("b", "a"), ("abc", "a")])
 def test_a_worker_rests_only_if_another_may_take_each_of_its_jobs(pinned, resting):
     assert judge("a-1.0 b+1.0 af1.0", pinned=pinned) == (resting, "a")
+
+
+def test_only_a_part_of_a_pool_rests_at_once():
+    names = "abcdefghijkl"
+    workers = [WorkerFacts(id=name, pools=("science",)) for name in (*names, "z")]
+    story = " ".join([*(f"{name}-1.{n}" for n, name in enumerate(names)), *(f"z+1.{n}" for n in range(len(names)))])
+    assert judge(story, workers=workers) == ("abc", "")
 
 
 def test_a_hanging_job_lets_its_worker_rest_before_it_ends():

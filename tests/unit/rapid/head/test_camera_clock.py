@@ -33,7 +33,7 @@ class Observatory:
     def restart(self):
         self.clock = CameraClock(CAMERA, started_at=self.now, max_age_s=self._max_age_s, history=self.summaries)
 
-    def receive(self, header_end, *, modified_at, letter="g", seq_num=None):
+    def receive(self, header_end, *, modified_at, letter="g", seq_num=None, size_bytes=30_000_000):
         """Receive a file now, and return its stamp."""
         begin = header_end - timedelta(seconds=30)
         day_obs = CAMERA.day_obs_at(begin)
@@ -47,7 +47,7 @@ class Observatory:
         info = ExposureInfo.model_construct(
             exposure_id=day_obs * 100_000 + seq_num, seq_num=seq_num, exposure_time_s=30.0, **times
         )
-        stamp = self.clock.stamp(info, modified_at=modified_at, size_bytes=30_000_000, now=self.now)
+        stamp = self.clock.stamp(info, modified_at=modified_at, size_bytes=size_bytes, now=self.now)
         summary = make_summary(
             seq_num,
             day_obs=day_obs,
@@ -208,3 +208,16 @@ def test_old_raws_that_are_sent_at_an_uneven_pace_still_raise_their_alert():
         site.now += timedelta(seconds=3)
         site.receive(header_end, modified_at=site.now, letter="b")
     assert site.alerts["exposures"].severity == "serious"
+
+
+@pytest.mark.parametrize("age", [timedelta(minutes=2), 8 * HOUR, 72 * HOUR])
+@pytest.mark.parametrize("order", [range(12), [3, 9, 0, 11, 5, 1, 7, 10, 2, 8, 6, 4]], ids=["reversed", "shuffled"])
+@pytest.mark.parametrize("gap_s", [1.5, 10.0])
+def test_a_slow_copy_does_not_reorder_a_night(age, order, gap_s):
+    observatory, epochs = Observatory(), set()
+    for number in order:
+        observatory.now += timedelta(seconds=gap_s)
+        header_end = START - age - timedelta(minutes=2 * number)
+        stamp = observatory.receive(header_end, modified_at=observatory.now, size_bytes=100_000)
+        epochs.add(stamp.clock_epoch)
+    assert epochs == {0}

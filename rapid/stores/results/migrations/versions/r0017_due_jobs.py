@@ -1,6 +1,6 @@
-"""Keep all marks of due jobs in one table. No mark is added, so an upgrade repeats no work."""
+"""Keep all marks of due jobs in one table, and the sent reports in their own. An upgrade repeats no work and no report."""
 
-from datetime import timedelta
+from datetime import datetime, timedelta
 from typing import Any
 
 import sqlalchemy as sa
@@ -13,6 +13,9 @@ revision = "0017"
 down_revision = "0016"
 
 BATCH = ("camera", "run", "exposure", "pipeline")
+DELIVERY = sa.table(
+    "alert_delivery", *map(sa.column, ("alert", "destination", "state")), sa.column("sent_at", sa.DateTime)
+)
 FIRST_NIGHT, MILLENNIUM, N_SEQ_NUMS = 1990_01_01, 1000_00_00, 100_000
 
 
@@ -56,6 +59,20 @@ def upgrade() -> None:
     for name in ("due_summary", "missed_job", "undone_exclusion"):
         op.drop_table(name)
 
+    sent_report = op.create_table(
+        "sent_report",
+        sa.Column("day_obs", sa.Integer, primary_key=True, autoincrement=False),
+        sa.Column("destination", sa.String(200), primary_key=True),
+        sa.Column("document", sa.JSON, nullable=False),
+    )
+    is_report = DELIVERY.c.state == "report"  # Its negated night has the place of an alert's id.
+    reports = [
+        {"day_obs": -row.alert, "destination": row.destination, "document": {"sent_at": f"{row.sent_at.isoformat()}Z"}}
+        for row in op.get_bind().execute(sa.select(DELIVERY).where(is_report))
+    ]
+    op.bulk_insert(sent_report, reports)
+    op.execute(DELIVERY.delete().where(is_report))
+
 
 def _make_batch_columns() -> list[sa.Column[Any]]:
     names = [sa.Column(name, sa.String(64), nullable=False) for name in ("run", "pipeline")]
@@ -92,3 +109,9 @@ def downgrade() -> None:
     rows = [dict(zip((*BATCH, "detector"), job, strict=True), raw_uri=uri) for job, uri in raw_uris.items()]
     op.bulk_insert(missed_job, rows)
     op.drop_table("job_due")
+
+    for report in _read("sent_report", "day_obs", "destination", sa.column("document", sa.JSON)):
+        sent_at = datetime.fromisoformat(report["document"]["sent_at"]).replace(tzinfo=None)
+        delivery = {"alert": -report["day_obs"], "destination": report["destination"], "sent_at": sent_at}
+        op.execute(DELIVERY.insert().values(state="report", **delivery))
+    op.drop_table("sent_report")

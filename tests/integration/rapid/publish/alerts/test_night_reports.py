@@ -5,7 +5,10 @@ from datetime import UTC, datetime, timedelta
 import pytest
 
 from rapid.errors import ConfigurationError
+from rapid.publish.alerts.night_end import needs_correction
 from rapid.stores.alerts.night_state import NightState, NightStateChange, NightStateStore
+from rapid.stores.alerts.sent_reports import NightTotals, SentReport
+from rapid.stores.results.raw_contents import EnqueuedRaws, EnqueuedRawStore
 from tests.support.alerts.services import serve_mail, serve_web
 from tests.support.reports.digest import CLOUDS, expose
 
@@ -58,6 +61,55 @@ def test_ending_the_night_mails_the_report_and_a_refused_mailbox_gets_it_later(s
     assert "The main problem was cloud" in first.get_body().get_content()
     (attachment,) = first.iter_attachments()
     assert "Good minutes by target and filter" in attachment.get_content()
+
+
+def test_the_report_waits_for_the_backlog_unless_that_is_stuck(send_at, results):
+    raws = EnqueuedRaws(pipelines=frozenset({"quicklook"}))
+    EnqueuedRawStore(results.engine).put("LSSTCam", expose(4).exposure, raws)
+    restart = SUNRISE + timedelta(hours=2)
+    results.put_summary(expose(5).model_copy(update={"gathered_at": restart}))
+    with serve_web() as web:
+        send_at(f"{{webhook: '{web.url}', report: only}}", restart + timedelta(minutes=1))
+        assert not web.documents
+        send_at(f"{{webhook: '{web.url}', report: only}}", restart + timedelta(minutes=6))
+    assert len(web.documents) == 1
+
+
+def test_a_night_that_changes_gets_one_corrected_report(send_at, results):
+    with serve_web() as web:
+        receiver = f"{{webhook: '{web.url}', report: only}}"
+        send_at(receiver, SUNRISE + timedelta(minutes=15))
+        for number in range(4, 13):
+            results.put_summary(expose(number).model_copy(update={"gathered_at": SUNRISE + timedelta(minutes=20)}))
+        for minutes in (30, 45):
+            send_at(receiver, SUNRISE + timedelta(minutes=minutes))
+    first, corrected = web.documents
+    assert "replaces" not in first["text"]
+    assert corrected["subject"].endswith("(corrected)")
+    for text in (corrected["text"], corrected["html"]):
+        assert "11 of 12 exposures were Good" in text
+        assert "replaces that of 2026-11-21 09:53 UTC" in " ".join(text.split())
+
+
+@pytest.mark.parametrize(
+    ("n_good", "n_bad", "n_corrections", "has_resumed", "is_corrected"),
+    [
+        pytest.param(90, 10, 0, True, False, id="unchanged"),
+        pytest.param(91, 10, 0, False, False, id="one late exposure"),
+        pytest.param(91, 10, 1, True, True, id="resumed"),
+        pytest.param(88, 12, 0, False, False, id="two other grades"),
+        pytest.param(75, 25, 0, False, True, id="many other grades"),
+        pytest.param(75, 25, 1, False, False, id="many other grades once more"),
+        pytest.param(140, 10, 1, False, True, id="many more exposures"),
+    ],
+)
+def test_only_a_material_change_is_reported(n_good, n_bad, n_corrections, has_resumed, is_corrected):
+    told, now = (
+        NightTotals(judgement="A night", verdicts={"good": good, "bad": bad})
+        for good, bad in ((90, 10), (n_good, n_bad))
+    )
+    sent = SentReport(sent_at=SUNRISE, totals=told, n_corrections=n_corrections)
+    assert needs_correction(sent, now, has_resumed=has_resumed) is is_corrected
 
 
 def test_a_pager_takes_no_report(start_publisher):
