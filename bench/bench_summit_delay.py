@@ -36,10 +36,11 @@ from slow_bucket import BUCKET, serve_bucket
 from stand_ins import ROLES, STAGES, TIMEOUT_S, RecordedJob, Recording, Summit, Timeline
 
 from rapid.base.runtime.open_files import raise_file_limit
+from rapid.stores.products.tables import write_table_json
 from rapid.stores.results.store import open_results
 from rapid.system.settings import make_settings
 from rapid.system.supervisor import Supervisor
-from rapid.worker.product_writer import write_binned_fits, write_table_json
+from rapid.worker.product_writer import write_binned_fits
 from rapid.worker.run import PipelineRunner, RawInput
 from replay.simulated.job_costs import BUILT_IN_COSTS
 from replay.simulated.plan import PlannedExposure

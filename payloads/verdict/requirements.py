@@ -142,7 +142,7 @@ class Requirement(FiniteFrozenModel):
             raise ValueError("`min_px` and `moon_margin` do not apply to a metric")
         elif not CALIBRATION_TYPES.isdisjoint(self.image_types):
             raise ValueError(
-                "requirements apply to exposures of the sky; for calibrations, write an alert rule, or set `thresholds` for a built-in test"
+                "requirements apply to exposures of the sky; for calibrations, give the metric an entry in `thresholds`"
             )
         return self
 

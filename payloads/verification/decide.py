@@ -29,6 +29,7 @@ from payloads.verification.models import (
     Verification,
     VerificationScope,
     VerificationValue,
+    is_metric_test,
     worst_outcome,
 )
 from payloads.verification.thresholds import Threshold, ThresholdEntries, to_date
@@ -140,6 +141,14 @@ def _as_warning(measured: VerificationValue) -> VerificationValue:
     return measured.model_copy(update={"outcome": Outcome.WARN, "note": "the camera's definition has only a guess"})
 
 
+def _read_metric(metrics: Mapping[str, Metric], test: str) -> Statistic | None:
+    """Return the value of a test that is a site's limit on a metric; None for a built-in test."""
+    if not is_metric_test(test):
+        return None
+    value = get_number(metrics, test)
+    return Statistic(value, note="" if value is not None else f"the metric {test} has no value")
+
+
 def _round_value(value: float | None) -> float | None:
     return None if value is None or not math.isfinite(value) else float(f"{value:.{SIGNIFICANT_DIGITS}g}")
 
@@ -198,9 +207,8 @@ def verify_detector(
         )
         row = measured_values[amp.name] = {}
         for test, threshold in limits_for(VerificationScope.AMP, amp=amp).items():
-            measurement = compare_with_limits(
-                AMP_MEASURES[target.kind][test](amp_inputs), threshold, n_trials=target.n_detectors
-            )
+            value = _read_metric(amp_inputs.metrics, test) or AMP_MEASURES[target.kind][test](amp_inputs)
+            measurement = compare_with_limits(value, threshold, n_trials=target.n_detectors)
             test_limits = threshold.limits(target.subject)
             if amp.is_guess and test in ELECTRONICS_TESTS.get(target.kind, ()):
                 measurement, test_limits = _as_warning(measurement), test_limits.model_copy(update={"required": False})
@@ -213,7 +221,8 @@ def verify_detector(
     if len(measured_values) < MIN_AMPS_FOR_SCATTER:
         detector_thresholds.pop("SCATTER", None)  # this test compares amplifiers
     for test, threshold in detector_thresholds.items():
-        tests[test] = compare_with_limits(DETECTOR_MEASURES[target.kind][test](detector_inputs), threshold)
+        value = _read_metric(metrics, test) or DETECTOR_MEASURES[target.kind][test](detector_inputs)
+        tests[test] = compare_with_limits(value, threshold)
         record("DET", test, tests[test], threshold.limits(target.subject))
     return Verification(
         camera=target.camera,

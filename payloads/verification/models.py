@@ -304,3 +304,8 @@ class ExposureVerification(FrozenModel):
             for name, detector_outcome in self.detectors.items()
             for failure in detector_outcome.failures
         )
+
+
+def is_metric_test(test: str) -> bool:
+    """Return whether a test is a site's limit on a metric. The names of the built-in tests are in upper case."""
+    return test[:1].islower()

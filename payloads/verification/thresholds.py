@@ -14,7 +14,7 @@ from typing import Annotated, Any
 
 from pydantic import Field, ValidationError, field_validator, model_validator
 
-from payloads.verification.models import Interval, Limits, Subject, VerificationScope
+from payloads.verification.models import Interval, Limits, Subject, VerificationScope, is_metric_test
 from rapid.base.runtime.live_files import LiveFiles
 from rapid.base.text.checksums import sha256_hex
 from rapid.base.text.error_wording import describe_error
@@ -27,6 +27,7 @@ from rapid.definitions.camera.store import list_cameras, load_camera
 from rapid.definitions.exposure.identifier_parsing import find_detectors, matches_detector_name
 from rapid.definitions.exposure.ids import day_obs_to_date
 from rapid.definitions.exposure.site_fields import ONE_OR_MANY, CameraName, Day
+from rapid.definitions.metrics import describe, is_described, metric_catalogue
 from rapid.documents import FrozenModel
 from rapid.errors import ConfigurationError, RapidError
 
@@ -39,7 +40,11 @@ MAX_BYTES = 4 * 1024 * 1024
 class Threshold(FrozenModel):
     """One entry: the limits of a test."""
 
-    test: str = Field(pattern=r"^[A-Z][A-Z0-9_]*$", max_length=64)
+    test: str = Field(
+        pattern=r"^([A-Z][A-Z0-9_]*|[a-z][a-z0-9_]*)$",
+        max_length=64,
+        description="A built-in test, in upper case, or a described metric.",
+    )
     kinds: Annotated[tuple[str, ...], ONE_OR_MANY] = Field(
         min_length=1, description="Kinds of calibration that the entry applies to."
     )
@@ -79,6 +84,20 @@ class Threshold(FrozenModel):
     physical_types: Annotated[tuple[str, ...], ONE_OR_MANY] = Field(default=(), description="Kinds of CCD: E2V, ITL.")
     detectors: tuple[str, ...] = Field(default=(), description="Names, numbers, rafts: R22_S11, 94, R22.")
     amps: Annotated[tuple[str, ...], ONE_OR_MANY] = Field(default=(), description="Names: C00.")
+
+    @model_validator(mode="before")
+    @classmethod
+    def _choose_defaults_for_metric(cls, fields: Any) -> Any:
+        """Let a metric be that of a detector in each exposure. A payload that fails to measure it stops no master."""
+        if not (isinstance(fields, dict) and is_metric_test(str(fields.get("test", "")))):
+            return fields
+        scope = VerificationScope.AMP if fields.get("amps") else VerificationScope.DETECTOR
+        return {
+            "scope": scope,
+            "subjects": [Subject.EXPOSURE],
+            "required": [],
+            "unit": describe(fields["test"]).unit,
+        } | fields
 
     @field_validator("detectors", mode="before")
     @classmethod
@@ -246,6 +265,9 @@ def _load(path: Path) -> ThresholdEntries:
     if path != BUILT_IN_PATH:
         entries += read_thresholds(path)
     for index, entry in enumerate(entries):
+        if is_metric_test(entry.test):
+            _check_metric_test(entry, field=f"thresholds.{index}.test")
+            continue
         for kind in entry.kinds:
             tests = known_tests(kind, entry.scope)
             if entry.test not in tests:
@@ -255,6 +277,14 @@ def _load(path: Path) -> ThresholdEntries:
                     f"{entry.test} is not a test of a {entry.scope.value} of kind {kind}; there are {valid_names}",
                 )
     return ThresholdEntries(entries, n_packaged=n_packaged)
+
+
+def _check_metric_test(entry: Threshold, *, field: str) -> None:
+    if not is_described(entry.test):
+        hint = suggest_names(entry.test, metric_catalogue())
+        raise ConfigurationError(field, f"{entry.test} is no described metric{hint}; built-in tests are in upper case")
+    if entry.scope is VerificationScope.EXPOSURE:
+        raise ConfigurationError(field, "a metric is tested for each detector or amp, and not for a whole exposure")
 
 
 _FILES = LiveFiles("thresholds", _load)

@@ -34,6 +34,7 @@ from rapid.gather.sweep import SWEEP_POINTS_PRODUCT, add_donut_pair, add_focus_s
 from rapid.gather.visit_pipeline import find_fit_time_limit_s
 from rapid.gather.wavefront import find_later_partners
 from rapid.job_queue.client import AsyncJobQueue
+from rapid.job_queue.failed_jobs import explain_failures
 from rapid.job_queue.models import BatchKey, EventKind, GatherJob
 from rapid.job_queue.settings import GATHER_LEASE_MS
 from rapid.job_queue.verdicts import make_revision_data
@@ -164,7 +165,8 @@ class Gatherer:
             if base_pipeline is not None:
                 await self._gather_afterburner(gather_job, base_pipeline)
                 return
-            summary = await asyncio.to_thread(self.make_summary, gather_job)
+            explained = await self._job_queue.execute(explain_failures, gather_job)
+            summary = await asyncio.to_thread(self.make_summary, explained)
             await self._job_queue.complete_gather(
                 gather_job, make_event_data(summary), awaits_raws=is_waiting_for_raws(summary)
             )

@@ -138,6 +138,7 @@ class SummaryMaker:
         """Add the pictures, the fits and the verdict to a new summary, and store it."""
         neighbours = self._list_neighbours(summary)
 
+        _note_failed_steps(summary, detector_results)
         self._add_mosaics(summary, detector_results)
         self._add_field_metrics(summary, detector_results)
         self._run_steps(self._pairing_steps, summary)
@@ -231,6 +232,13 @@ class SummaryMaker:
         summary.metrics |= field_metrics(camera, {result.detector: result.metrics for result in detector_results})
         summary.metrics |= moon_metrics(summary.info, camera)
         summary.metrics |= sky_brightness(summary.metrics, summary.info, pixel_scale_arcsec=camera.pixel_scale_arcsec)
+
+
+def _note_failed_steps(summary: ExposureSummary, detector_results: Iterable[DetectorResult]) -> None:
+    """Add a note for each optional step that has failed, even if only on one detector."""
+    for result in detector_results:
+        for name, message in result.provenance.failed_steps.items():
+            summary.metrics.setdefault(f"{name}_note", f"{FAILURE_PREFIX}{message}")
 
 
 def _add_provenance(

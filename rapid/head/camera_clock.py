@@ -261,7 +261,9 @@ class CameraClock:
         """
         if newest.is_ahead and not arrival.is_ahead:
             return True
-        if is_copied or arrival.intervals_s(newest)[0] < arrival.duration_s / 2:  # No camera delivers that fast.
+        if (
+            is_copied or arrival.intervals_s(self._arrivals[-1])[0] < arrival.duration_s / 2
+        ):  # No camera delivers that fast.
             return False
         is_newest_from_camera = newest.lag_s <= CLOCK_TOLERANCE_S or any(map(newest.has_pace_of, self._arrivals))
         return is_newest_from_camera or arrival.header_end > newest.header_end

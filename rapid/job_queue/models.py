@@ -23,6 +23,9 @@ PROMPT = "prompt"
 """The name of the run in which the night's exposures are regularly processed."""
 
 
+STEP_KEY = "step"
+"""The entry of an error that names the optional step which has failed. Its job has a result nevertheless."""
+
 WITHDRAWN_KEY = "is_withdrawn"
 """Marks the event ``products_added`` of a batch that was for a wrong image type, and whose results are deleted."""
 
@@ -175,6 +178,13 @@ class Job(FrozenModel):
     config: dict[str, Any] = Field(default_factory=dict)
     inputs: tuple[int, ...] = ()
     mode: WorkerMode = Field(default=WorkerMode.CONSUMING, description="Worker mode at the time of the claim.")
+    failed_steps: dict[str, dict[str, Any]] = Field(
+        default_factory=dict,
+        description="For the worker's child: the errors of the optional steps that it must leave out.",
+    )
+    paused_steps: dict[str, dict[str, Any]] = Field(
+        default_factory=dict, description="The same for those that it runs only to retry their failure."
+    )
 
     @property
     def is_trial(self) -> bool:

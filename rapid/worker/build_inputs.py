@@ -3,6 +3,7 @@
 from collections.abc import Collection, Mapping
 from dataclasses import dataclass
 
+from payloads.verification.models import Verification, is_metric_test
 from rapid.base.runtime.mappings import drop_keys
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.models import ExposureInfo
@@ -53,6 +54,8 @@ class BuildInputFinder:
             excluded = self._exclusions.find_excluded(camera, results[0].begin).detectors
             if job.detector in excluded:
                 skipped[exposure_id] = excluded[job.detector]
+            elif failures := _list_missed_limits(results[0]):
+                skipped[exposure_id] = f"it has failed the test {', '.join(failures)}"
             else:
                 usable[exposure_id] = results[0]
 
@@ -73,3 +76,9 @@ class BuildInputFinder:
             if status is not None and status.state is not DetectorState.SUPERSEDED:
                 return f"{status.state.value}: {status.reason or 'no reason given'}"
         return "the detector was not read out"
+
+
+def _list_missed_limits(result: DetectorResult) -> list[str]:
+    """Return the site's limits on metrics that an exposure has failed. Unlike the built-in tests, they do not test masters."""
+    failures = Verification.from_stored(result.verification).failures if result.verification else ()
+    return sorted(set(filter(is_metric_test, (failure.rpartition(" ")[2] for failure in failures))))

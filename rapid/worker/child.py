@@ -31,7 +31,8 @@ import structlog
 from payloads.combine.stack import release_spare_file
 from payloads.kernel import watch_compilations
 from rapid.base.runtime.descendants import end_new_descendants
-from rapid.base.runtime.line_process import open_reply_pipe
+from rapid.base.runtime.line_process import NOTE_PREFIX, open_reply_pipe
+from rapid.base.runtime.mappings import drop_keys
 from rapid.base.runtime.scratch import prefer_scratch_folder
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.camera.store import load_camera
@@ -57,6 +58,7 @@ from rapid.worker.job_errors import describe_error
 from rapid.worker.kept_grades import check_grade_is_kept
 from rapid.worker.messages import PRELOAD, ChildReply, ChildSettings, Preload
 from rapid.worker.new_calibs import CalibRegistrar
+from rapid.worker.optional_steps import OptionalSteps
 from rapid.worker.preloads import PreloadedVisits
 from rapid.worker.product_writer import ProductWriter
 from rapid.worker.raw_reader import RawReader
@@ -65,11 +67,15 @@ from rapid.worker.verify import CalibVerifier
 
 log = structlog.get_logger()
 
+MAX_STEP_ATTEMPTS = 2
+"""Number of attempts of a job after which it does without an optional step that asks for another."""
+
 
 class ChildWorker:
-    """Runs jobs, and keeps the stores open between them."""
+    """Runs jobs, and keeps the stores open between them. ``announce_step`` is as for `OptionalSteps`."""
 
-    def __init__(self, settings: ChildSettings) -> None:
+    def __init__(self, settings: ChildSettings, announce_step: Callable[[str], None] = lambda _name: None) -> None:
+        self._announce_step, self._retries_jobs = announce_step, not settings.is_temporary
         _export_to_payloads(settings)
 
         self.products: ProductsStore = open_products(settings.products_url)
@@ -106,18 +112,20 @@ class ChildWorker:
         camera = load_camera(job.camera)
         pipeline = _load_configured_pipeline(job)
         if job.is_trial:
-            self.runner.run(self._raws.read(job, camera), pipeline=pipeline, camera=camera, run_label=job.batch.run)
+            raw, steps = self._raws.read(job, camera), OptionalSteps(dict(job.paused_steps))
+            self.runner.run(raw, pipeline=pipeline, camera=camera, run_label=job.batch.run, optional_steps=steps)
             return ChildReply()
         return self._run_by_kind[pipeline.job_kind](job, pipeline, camera)
 
     def _process_raw(self, job: Job, pipeline: Pipeline, camera: Camera) -> ChildReply:
-        raw = self._raws.read(job, camera)
+        raw, steps = self._raws.read(job, camera), self._prepare_optional_steps(job)
         run = self.runner.run(
             raw,
             pipeline=pipeline,
             camera=camera,
             run_label=job.batch.run,
             get_excluded_amps=lambda info: split_excluded_amps(job.config, info.detector_name)[1],
+            optional_steps=steps,
         )
         if job.batch.run == PROMPT:
             check_grade_is_kept(run.result, partial(self._raws.find_stored_results, job))
@@ -127,7 +135,18 @@ class ChildWorker:
             self.verifier.verify_exposure(run, pipeline)
         else:
             release_spare_file()  # The calibrations have ended.
-        return ChildReply(result=run.result, raw_crc32=compute_crc32(raw.data) if self._reports_crc32 else None)
+        return ChildReply(
+            result=run.result,
+            step_errors=[steps.errors[name] for name in run.result.provenance.failed_steps],
+            raw_crc32=compute_crc32(raw.data) if self._reports_crc32 else None,
+        )
+
+    def _prepare_optional_steps(self, job: Job) -> OptionalSteps:
+        paused = job.paused_steps
+        for stored in self._raws.find_stored_results(job) if paused else ():
+            paused = drop_keys(paused, stored.provenance.failed_steps)
+        may_retry = self._retries_jobs and job.attempt < MAX_STEP_ATTEMPTS
+        return OptionalSteps(paused | job.failed_steps, may_retry=may_retry, announce=self._announce_step)
 
     def _warm_up(self, settings: ChildSettings) -> ChildReply:
         """Load the camera and the payloads, and describe them. After a mistake in a definition, its jobs fail."""
@@ -212,7 +231,7 @@ def main() -> None:
             settings = ChildSettings.model_validate_json(line)
             if settings.logs_only_errors:
                 structlog.configure(wrapper_class=structlog.make_filtering_bound_logger(logging.ERROR))
-            worker = ChildWorker(settings)
+            worker = ChildWorker(settings, lambda name: send(NOTE_PREFIX + name))
             work(worker, sys.stdin, lambda reply: send(reply.model_dump_json()))
 
 

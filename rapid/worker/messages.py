@@ -82,6 +82,9 @@ class ChildReply(NoExtraFieldsModel):
     )
     more: bool = Field(default=False, description="For a preload: whether another step follows.")
     result: DetectorResult | None = None
+    step_errors: list[dict[str, Any]] = Field(
+        default_factory=list, description="With a result: the errors of the optional steps that it lacks."
+    )
     raw_crc32: int | None = None
     joins: str | None = Field(
         default=None,

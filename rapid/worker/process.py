@@ -40,6 +40,11 @@ class PayloadChild:
         """Process id; None if it does not run."""
         return self._process.pid
 
+    @property
+    def running_step(self) -> str:
+        """The optional step that its last job has begun and not ended; empty if there is none."""
+        return self._process.last_note
+
     async def start(self) -> None:
         """Start the process and wait until it has loaded its payloads.
 

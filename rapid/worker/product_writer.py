@@ -1,16 +1,15 @@
 """Write the images, tables and files of a detector's result to the products store."""
 
 import json
-from collections.abc import Mapping, Sequence
 from typing import Any
 
 import numpy as np
-import pydantic_core
 
 from rapid.definitions.exposure.fits_cards import BLOCK_BYTES
 from rapid.definitions.exposure.fits_cards import header as write_header
 from rapid.stores.products.naming import detector_key
 from rapid.stores.products.store import ProductsStore
+from rapid.stores.products.tables import write_table_json
 from rapid.stores.results.headers import add_provenance
 from rapid.stores.retention.ledger import FileLedger
 from rapid.worker.run import PipelineRun
@@ -76,25 +75,3 @@ def write_binned_fits(run: PipelineRun) -> bytes:
     add_provenance(header, result.provenance)
     cards = ((key, *value) if isinstance(value, tuple) else (key, value, "") for key, value in header.items())
     return b"".join((write_header(cards), image.tobytes(), bytes(-image.nbytes % BLOCK_BYTES)))
-
-
-def write_table_json(table: Mapping[str, Sequence[Any]]) -> bytes:
-    """Return a table as JSON, by columns; numbers that are not finite become null.
-
-    Raises
-    ------
-    pydantic_core.PydanticSerializationError
-        Raised for a value that JSON cannot express.
-
-    Examples
-    --------
-    >>> write_table_json({"x": [1.5, float("nan")], "n": np.arange(2)})
-    b'{"x":[1.5,null],"n":[0,1]}'
-    """
-
-    def python_value(value: Any) -> Any:
-        if isinstance(value, np.ndarray | np.generic):
-            return value.tolist()
-        raise TypeError(f"{type(value).__name__} cannot be stored in a table")
-
-    return pydantic_core.to_json(table, inf_nan_mode="null", fallback=python_value)

@@ -27,7 +27,8 @@ from rapid.coordination.health.self_check import SelfCheck
 from rapid.definitions.camera.models import Camera
 from rapid.errors import LeaseLostError, RapidError, Retry, StoreError
 from rapid.job_queue.client import AsyncJobQueue
-from rapid.job_queue.models import PROMPT, Job, Priority, WorkerMode, WorkerSpec
+from rapid.job_queue.failed_jobs import report_failed_steps
+from rapid.job_queue.models import PROMPT, STEP_KEY, Job, Priority, WorkerMode, WorkerSpec
 from rapid.stores.results.afterburner import AfterburnerMergeError
 from rapid.stores.results.due_jobs import DueJobStore
 from rapid.stores.results.models import DetectorResult
@@ -42,6 +43,7 @@ from rapid.worker.pace import CLAIM_WINDOW_S, ClaimSizer, JobTimer
 from rapid.worker.preload import Preloader
 from rapid.worker.process import ChildDiedError
 from rapid.worker.raw_errors import RawGoneError, RawRemovedError
+from rapid.worker.step_faults import StepFaults
 
 log = structlog.get_logger()
 
@@ -62,6 +64,8 @@ class _Outcome:
     ----------
     reply, error
         The child's reply, or the error that prevented a reply or the storing of its result.
+    faulty_step
+        The optional step in which the child has hung or ended, if that is the error.
     is_lease_lost
         Whether the job's lease went to another worker.
     is_preempted
@@ -72,6 +76,7 @@ class _Outcome:
 
     reply: ChildReply | None = None
     error: dict[str, Any] | None = None
+    faulty_step: str = ""
     is_lease_lost: bool = False
     is_preempted: bool = False
     is_drain_timed_out: bool = False
@@ -125,6 +130,7 @@ class Worker:
         self._mode = WorkerMode.CONSUMING
         self._lease_renewed_s = 0.0
         self._job_timer = JobTimer()
+        self._step_faults = StepFaults()
         self._camera = camera
         self._probes = probes
         self._self_check = self_check or SelfCheck()
@@ -201,7 +207,9 @@ class Worker:
             if not jobs[0].is_trial:
                 return await self._run_in_turn(deque(jobs), stop)
             async with background_tasks(self._send_heartbeats(jobs[0].lease_ms)):
-                await run_unless_set(stop, self._orders.restart, work=self._fitness.make_trial(jobs[0]))
+                await run_unless_set(
+                    stop, self._orders.restart, work=self._fitness.make_trial(self._step_faults.prepare(jobs[0]))
+                )
         except LeaseLostError:
             self._metrics.leases_lost.inc()
             log.warning("lease lost, result dropped")
@@ -236,7 +244,13 @@ class Worker:
         return await self._complete_and_claim(done, limit=0 if self._must_stop(stop) else self._claim_sizer.limit)
 
     async def _run_and_store(self, job: Job, other_jobs: tuple[Job, ...], stop: asyncio.Event) -> _Outcome:
-        outcome = await self._run_in_child(job, other_jobs, stop)
+        attempt, begin_s = self._step_faults.prepare(job), time.monotonic()
+        outcome = await self._run_in_child(attempt, other_jobs, stop)
+        while outcome.error is not None and outcome.faulty_step:
+            lost_s, begin_s = time.monotonic() - begin_s, time.monotonic()
+            attempt = self._step_faults.record_fault(attempt, outcome.faulty_step, outcome.error, lost_s=lost_s)
+            outcome = await self._run_in_child(attempt, other_jobs, stop)
+        self._step_faults.record_result(outcome.result.timings if outcome.result else {})
         self._job_timer.end(outcome.reply)
         return outcome if outcome.is_lease_lost else await self._store_result(job, outcome, other_jobs)
 
@@ -288,7 +302,21 @@ class Worker:
         if job.attempt > 1:
             with contextlib.suppress(StoreError):  # the head also deletes the failure record
                 await asyncio.to_thread(self._results.forget_failure, job.job_id)
+        if reply.step_errors:
+            await self._report_failed_steps(job, reply.step_errors)
         return outcome
+
+    async def _report_failed_steps(self, job: Job, errors: Sequence[dict[str, Any]]) -> None:
+        """List a job among the failed ones, because its result lacks the output of some optional steps."""
+        message = "; ".join(f"its step {error[STEP_KEY]} has failed: {error.get('message')}" for error in errors)
+        traceback = "\n".join(error.get("traceback", "") for error in errors)
+        error = errors[0] | {"message": message, "worker": self.spec.worker_id, "host": self.spec.host}
+        self._metrics.failures.labels(pipeline=job.batch.pipeline, code=str(error.get("code"))).inc()
+        log.warning("optional step failed", code=error.get("code"), message=message)
+        with contextlib.suppress(StoreError):  # The result names them too.
+            await self._job_queue.execute(
+                report_failed_steps, job, error | ({"traceback": traceback} if traceback.strip() else {})
+            )
 
     async def _complete_and_claim(self, done: list[tuple[Job, DetectorResult]], *, limit: int) -> tuple[Job, ...]:
         """Complete jobs in the job queue, and claim the next ones."""
@@ -392,7 +420,7 @@ class Worker:
                     return _Outcome(reply=job_task.result())
                 except ChildDiedError as error:
                     await self._children.kill_active()
-                    return _Outcome(error=error.to_dict())
+                    return _Outcome(error=error.to_dict(), faulty_step=child.running_step)
             if preemption_task is not None and preemption_task in done and lease_task not in done:
                 # Killing is safe, because the child leaves no partial files. Do not wait for it to exit.
                 self._children.kill_active_in_background()
@@ -408,7 +436,8 @@ class Worker:
             if drain_task in done:
                 return _Outcome(is_drain_timed_out=True)
             message = f"stopped after its time limit of {job.time_limit_ms / 1000:.0f} s"
-            return _Outcome(error={"code": "time_limit", "message": message, "retry": Retry.LATER.value})
+            overrun = {"code": "time_limit", "message": message, "retry": Retry.LATER.value}
+            return _Outcome(error=overrun, faulty_step=child.running_step)
         finally:
             await cancel(*watchers)
 

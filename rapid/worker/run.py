@@ -18,6 +18,7 @@ from payloads.close_ups.measure import add_close_ups
 from payloads.plugin import Calibs, Frame, NoCalibs, Payload, SkySearch
 from payloads.raw.planes import keep_measured_plane
 from rapid.base.runtime.clock import utc_now
+from rapid.base.runtime.mappings import select_keys
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.camera.readout_modes import camera_in_mode
 from rapid.definitions.camera.store import load_camera
@@ -34,6 +35,7 @@ from rapid.definitions.pipeline.models import Pipeline, PipelineRegistry
 from rapid.definitions.pipeline.store import choose_pipeline
 from rapid.errors import MisnamedRawError, NotFoundError
 from rapid.stores.results.models import DetectorResult, Provenance
+from rapid.worker.optional_steps import OptionalSteps, count_required_steps
 from rapid.worker.raw_errors import RawRemovedError
 from rapid.worker.registry import describe_code, make_payloads, resolved_hash
 from rapid.worker.resource_usage import ResourceUsage, read_memory_mb, release_freed_memory, reset_peak_memory
@@ -222,6 +224,7 @@ class PipelineRunner:
         run_label: str = "prompt",
         calibs: Calibs | None = None,
         get_excluded_amps: ExcludedAmpsLookup | None = None,
+        optional_steps: OptionalSteps | None = None,
     ) -> PipelineRun:
         """Run a pipeline on one raw.
 
@@ -233,6 +236,8 @@ class PipelineRunner:
             Calibs to use instead of those of the exposure.
         get_excluded_amps
             Returns the excluded amps; None if the pipeline's settings already list them.
+        optional_steps
+            Collects the errors of the pipeline's optional steps. Without it, they are raised.
 
         Raises
         ------
@@ -246,11 +251,19 @@ class PipelineRunner:
         if get_excluded_amps is not None:
             frame.excluded_amps = get_excluded_amps(prepared.info)
 
-        timings = run_payloads(frame, prepared.payloads, needs_variance=self.needs_variance)
+        n_required = count_required_steps(prepared.pipeline) if optional_steps else len(prepared.payloads)
+        required, optional = prepared.payloads[:n_required], prepared.payloads[n_required:]
+        timings = run_payloads(frame, required, needs_variance=self.needs_variance or bool(optional))
+        if optional_steps:
+            timings |= optional_steps.run(frame, optional, lambda one: run_payloads(frame, [one], needs_variance=True))
         if frame.camera.has_close_ups and frame.detector.id == frame.camera.witness_detector:
             add_close_ups(frame)
 
-        return self.describe(prepared, timings, run_label=run_label)
+        run = self.describe(prepared, timings, run_label=run_label)
+        if optional_steps:
+            errors = select_keys(optional_steps.errors, {payload.name for payload in optional})
+            run.result.provenance.failed_steps = {name: str(error.get("message")) for name, error in errors.items()}
+        return run
 
     def prepare(
         self, raw: RawInput, *, pipeline: Pipeline | None, camera: Camera | None, calibs: Calibs | None = None

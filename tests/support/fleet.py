@@ -45,7 +45,7 @@ class Site:
 def count_rings(summary, results, products):
     summary.metrics["n_rings"] = 3
 """
-PIPELINE = "pipelines: [{{name: quicklook, extends: quicklook, version: '{version}', time_limit_s: {limit_s}, steps: [{{payload: site}}]}}]"
+PIPELINE = "pipelines: [{{name: quicklook, extends: quicklook, version: '{version}', time_limit_s: {limit_s}, steps: [{{payload: site, required: {required}}}]}}]"
 MACHINE_RULES = {"low_space", "full_disk"}
 """The alerts that depend on the machine of the tests."""
 
@@ -82,8 +82,10 @@ class Fleet:
         path.write_text(text)
         return str(path)
 
-    def write_pipeline(self, name: str, version: str, time_limit_s: float) -> str:
-        return str(Path(self.write(f"{name}/site.yaml", PIPELINE.format(version=version, limit_s=time_limit_s))).parent)
+    def write_pipeline(self, name: str, version: str, time_limit_s: float, *, is_required: bool = True) -> str:
+        """Write a pipeline. By default, its jobs fail with the site's payload, which then stands for a faulty machine."""
+        text = PIPELINE.format(version=version, limit_s=time_limit_s, required=is_required)
+        return str(Path(self.write(f"{name}/site.yaml", text)).parent)
 
     def install_site(self, name: str, entry_points: str) -> str:
         self.write(f"{name}/site_code-1.dist-info/METADATA", "Metadata-Version: 2.1\nName: site_code\nVersion: 1\n")

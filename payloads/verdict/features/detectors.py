@@ -94,6 +94,7 @@ def measure_electronics(
         has_swapped_parts=has_swapped_parts,
         missing=tuple(sorted(camera.by_id[detector_id].name for detector_id in missing)),
         missing_reason=Counter(missing.values()).most_common(1)[0][0] if missing else "",
+        n_unprocessed=sum(getattr(summary.detectors.get(number), "is_software_failure", False) for number in missing),
         n_amplifiers=faults.n_amps,
         is_nominal_guessed=is_read_noise_guessed,
         dead=dead,

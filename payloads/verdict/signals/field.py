@@ -60,7 +60,9 @@ class FieldSignals:
         n_faulty = sum(name.partition(" ")[0] not in wrong_ccds for name in amplifiers)
         faulty_fraction = min(n_faulty / max(electronics.n_amplifiers, 1), 1.0)
         n_represented = electronics.n_results + electronics.n_deferred
-        n_lost_ccds = len(electronics.missing) + len(wrong_ccds) + faulty_fraction * n_represented
+        n_lost_ccds = (
+            len(electronics.missing) - electronics.n_unprocessed + len(wrong_ccds) + faulty_fraction * n_represented
+        )
         return 1.0 - n_lost_ccds / max(electronics.n_expected, 1)
 
     def _is_abnormal(self, kind: RegionKind, region: Region) -> bool:

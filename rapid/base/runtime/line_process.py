@@ -36,6 +36,9 @@ SECRET_VARIABLES = (
 KEEP_ALIVE_LINE = b"\n"
 """An empty line by which the child restarts the timeout, for example while numba compiles a function."""
 
+NOTE_PREFIX = "#"
+"""The start of a line by which the child says what it is doing. It restarts the timeout too."""
+
 KEEP_ALIVE_INTERVAL_S = 1.0
 MAX_DELAY_S = 1800.0
 """Time after which a single delay counts towards the timeout after all, because it will probably never end."""
@@ -120,6 +123,8 @@ class LineProcess:
         has_low_priority: bool = False,
     ) -> None:
         self.timeout_s = timeout_s
+        self.last_note = ""
+        """What the child last said that it was doing for the last request."""
         self._has_low_priority = has_low_priority
         self._module = module
         self._default_env = default_env or {}
@@ -148,9 +153,7 @@ class LineProcess:
             assert self._request_pipe is not None  # noqa: S101 - a running process has one
             self._is_in_request = True
             self._request_pipe.write(line.encode() + b"\n")
-            reply = KEEP_ALIVE_LINE
-            while reply == KEEP_ALIVE_LINE:
-                reply = await self._read_line(process.pid)
+            reply = await self._read_reply(process.pid)
             if reply.endswith(b"\n"):
                 self._is_in_request = False
                 return reply
@@ -167,6 +170,15 @@ class LineProcess:
             raise
         await self.end()
         raise failure
+
+    async def _read_reply(self, pid: int) -> bytes:
+        self.last_note = ""
+        while True:
+            line = await self._read_line(pid)
+            if line.startswith(NOTE_PREFIX.encode()):
+                self.last_note = line.decode().removeprefix(NOTE_PREFIX).rstrip()
+            elif line != KEEP_ALIVE_LINE:
+                return line
 
     async def _read_line(self, pid: int) -> bytes:
         if self.timeout_s is None:

@@ -27,6 +27,7 @@ from rapid.definitions.pipeline_kinds import JobKind
 from rapid.errors import (
     HeaderError,
     NotFoundError,
+    PayloadError,
     RapidError,
     SharedBeginError,
     StoreError,
@@ -99,7 +100,8 @@ def process(
             has_failed = True
             from rapid.worker.job_errors import describe_error
 
-            details = error.to_dict() if isinstance(error, RapidError) else describe_error(error)
+            is_explained = isinstance(error, RapidError) and not (verbose and isinstance(error, PayloadError))
+            details = error.to_dict() if isinstance(error, RapidError) and is_explained else describe_error(error)
             _print_result({"file": uri, "error": details}, as_json=as_json)
             continue
         _print_result(
@@ -219,6 +221,7 @@ def _print_result(document: dict[str, Any], *, as_json: bool, verbose: bool = Fa
         return
     if "error" in document:
         print(f"{document['file']}: {document['error']['message']}  [{document['error']['code']}]")
+        print(document["error"].get("traceback", ""), end="")
         return
     print(format_result(document, verbose=verbose))
 

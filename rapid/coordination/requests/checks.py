@@ -33,6 +33,10 @@ from rapid.definitions.telemetry import SeriesName
 from rapid.errors import BadRequestError, ConfigurationError, NotFoundError
 from rapid.stores.exclusions.rules import RuleError, parse_rule
 
+LIMITS_NEED_SKY = (
+    "apply only to graded exposures of the sky; for calibrations, give the metric an entry in `thresholds`"
+)
+
 
 def resolve_detectors(
     detectors: object, camera: Camera, *, saved_patterns: Mapping[str, str] | None = None
@@ -195,6 +199,8 @@ def check_spec(
             raise BadRequestError("pipeline", f"{pipeline.name} runs automatically after {base}: request that pipeline")
         if pipeline.builds:
             raise BadRequestError("pipeline", f"{pipeline.name} builds a calib: use combine: build_{pipeline.builds}")
+        if pipeline.verifies and spec.requirements:
+            raise BadRequestError("requirements", LIMITS_NEED_SKY)
         check_config(pipeline, spec.config)
     elif spec.config and spec.combine is not None and spec.combine.builds is not None:
         check_config(load_pipeline(spec.combine.value, registry), spec.config)

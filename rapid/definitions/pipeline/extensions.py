@@ -73,7 +73,9 @@ def _merge_steps(inherited: Sequence[Step], own: Sequence[Step]) -> list[Step]:
             new_steps.append(step)
             continue
         index = [other.payload for other in steps].index(step.payload)
-        changed = Step(payload=step.payload, config=steps[index].config | step.config)
+        changed = step.model_copy(
+            update={"config": steps[index].config | step.config, "required": steps[index].required or step.required}
+        )
         steps[index : index + 1] = [*new_steps, changed]
         new_steps = []
     return steps + new_steps

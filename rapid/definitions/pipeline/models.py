@@ -47,6 +47,11 @@ class Step(FrozenModel):
     config: dict[str, Any] = Field(
         default_factory=dict, description="Settings of the payload, which `rapid pipeline NAME` lists."
     )
+    required: bool = Field(
+        default=False,
+        exclude_if=lambda is_required: not is_required,
+        description="Whether the whole job fails with it, although it is your own and follows the packaged measurements.",
+    )
 
 
 class Pipeline(FrozenModel):

@@ -177,8 +177,9 @@ def make_exposure_answers(
             )
         )
 
-    summaries = (batch.summary for batch in sorted_batches if batch.summary)
+    summaries = [batch.summary for batch in sorted_batches if batch.summary]
     notes = [f"exposure {summary.exposure}: {summary.kept_note}" for summary in summaries if summary.kept_note]
+    notes += dict.fromkeys(note for summary in summaries for note in summary.failure_notes)
     notes += _describe_absent_metrics(detector_values.values())
     if omit_metrics:
         notes.append(

@@ -8,14 +8,18 @@ from typing import Any
 import structlog
 
 from payloads.focus.exposures import choose_sweep, compare_pair, convert_to_focuser_unit, fit_sweep
+from rapid.base.text.name_lists import join_first
 from rapid.coordination.requests.answers import RequestAnswer
+from rapid.coordination.requests.checks import LIMITS_NEED_SKY
 from rapid.coordination.requests.completion import OnMissing
 from rapid.coordination.requests.decide import decide_state
 from rapid.coordination.requests.models import Combine, Progress, RequestFault, RequestRecord, RequestState
 from rapid.coordination.requests.verify import extract_gains, make_calib_answer
 from rapid.definitions.calib_kinds import calib_kind
+from rapid.definitions.exposure.models import may_be_on_sky
 from rapid.definitions.exposure.stored_metadata import StoredMetadata
-from rapid.errors import RapidError
+from rapid.definitions.pipeline_kinds import PipelineKind
+from rapid.errors import BadRequestError, RapidError
 from rapid.head.requests.batches import (
     BatchStage,
     DetectorValues,
@@ -209,6 +213,8 @@ class ExposureRequestHandler(RequestHandler):
         combine = self.spec.combine
         if not any(batch.n_finished for batch in processing_batches):
             raise NothingFinishedError(self._explain_no_results(processing_batches))
+        if self.spec.requirements and len(self._list_ungraded()) == len(self._started_exposure_ids):
+            raise BadRequestError("requirements", LIMITS_NEED_SKY)
         if combine is not None:
             summaries = [batch.summary for batch in processing_batches if batch.summary is not None]
             try:
@@ -223,6 +229,16 @@ class ExposureRequestHandler(RequestHandler):
                     raise
                 raise CombineFailedError(error.message) from error
         await self.end(RequestState.DONE, None)
+
+    def _list_ungraded(self) -> list[int]:
+        """Return the processed exposures to which no limit applies, because they are not of the sky."""
+        summaries = [batch.summary for batch in self._list_batches(BatchStage.PROCESS) if batch.summary]
+        graded = {
+            one.exposure
+            for one in summaries
+            if may_be_on_sky(one.image_type, one.info) and one.pipeline_kind is not PipelineKind.CALIBRATION
+        }
+        return sorted({summary.exposure for summary in summaries} - graded)
 
     def _fit_focus(self, summaries: Sequence[ExposureSummary]) -> dict[str, Any]:
         """Return the fields of the answer on a focus sweep."""
@@ -334,6 +350,8 @@ class ExposureRequestHandler(RequestHandler):
             grades=self._grades,
             detector_values=self._detector_values,
         )
+        if self.spec.requirements and (ungraded := self._list_ungraded()):
+            notes += (f"the requirements were not applied to {join_first(ungraded, limit=10)}: they {LIMITS_NEED_SKY}",)
         return RequestAnswer(
             is_complete=bool(answers)
             and membership.is_complete

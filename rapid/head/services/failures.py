@@ -14,7 +14,7 @@ import structlog
 from rapid.base.runtime.outage import Outage
 from rapid.errors import RapidError
 from rapid.head.services.protocol import LeaderContext, LeaderService
-from rapid.job_queue.models import DeadLetter, Event, EventKind
+from rapid.job_queue.models import STEP_KEY, DeadLetter, Event, EventKind
 
 log = structlog.get_logger()
 
@@ -64,8 +64,8 @@ class FailureRecorder(LeaderService):
             is_recorded = dead_letter.job_id in self._recorded_job_ids and (
                 dead_letter.job_id in self._checked_job_ids or dead_letter.at_ms < since_ms
             )
-            if dead_letter.detector is None or is_recorded:
-                continue  # a job without a detector is a summary job, which is not recorded
+            if dead_letter.detector is None or is_recorded or STEP_KEY in dead_letter.error:
+                continue  # The failure of a summary is not recorded, and a result records that of its own step.
             self._checked_job_ids.add(dead_letter.job_id)
             if await self._has_result(dead_letter) and dead_letter.job_id not in self._retried_job_ids:
                 # The worker stored the result but could not report it. Retry only once, so that a job that ends like

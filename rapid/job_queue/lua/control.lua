@@ -6,6 +6,7 @@ local Leases = require("leases")
 local Marks = require("marks")
 local Modes = require("modes")
 local Placement = require("placement")
+local Redo = require("redo")
 local Register = require("register")
 local Schedule = require("schedule")
 local Timers = require("timers")
@@ -116,7 +117,7 @@ end)
 -- retry_dead: Takes id of a dead letter. Queues its job again and resets the count of attempts.
 Register.adding("retry_dead", function(c, letter)
   local P = c.P
-  local fields = Base.read_fields(P .. "dead:" .. letter, "batch", "detector")
+  local fields = Base.read_fields(P .. "dead:" .. letter, "batch", "detector", "raw_uri")
   if not fields.batch then
     return Base.refused("not_found", letter)
   end
@@ -124,6 +125,10 @@ Register.adding("retry_dead", function(c, letter)
   local batch_fields = Base.read_batch(c, batch, "pool", "forced", "order", "version")
   if not batch_fields.pool then
     return Base.refused("expired", letter)
+  end
+  if redis.call("SISMEMBER", P .. "finished:" .. batch, detector) == 1 then -- Only an optional step has failed.
+    return Redo.repeat_job(c, batch, detector, fields.raw_uri) and 1
+      or Base.refused("gathering", "its summary is being made; try again in a moment")
   end
   redis.call("DEL", P .. "dead:" .. letter)
   redis.call("ZREM", P .. "dead", letter)

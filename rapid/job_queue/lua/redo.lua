@@ -11,6 +11,8 @@ local Register = require("register")
 local Schedule = require("schedule")
 local Timers = require("timers")
 
+local Redo = {}
+
 -- Delete the final state of a detector, and make the leases of earlier workers invalid.
 local function reset_detector(c, batch, detector, uri)
   local P = c.P
@@ -85,6 +87,26 @@ Register.adding("redo", function(c, batch, raws_json)
   end
   requeue_detectors(c, batch, detectors, fields.pool, fields.order * 2)
   return #detectors
+end)
+
+-- Run a finished job again, as backlog. Returns false while a gather of its batch runs.
+function Redo.repeat_job(c, batch, detector, uri)
+  local fields = Base.read_batch(c, batch, "pool", "order", "gathering")
+  if fields.gathering == "1" then
+    return false
+  end
+  reset_detector(c, batch, detector, uri)
+  requeue_detectors(c, batch, { detector }, fields.pool, fields.order * 2)
+  return true
+end
+
+-- fail_steps: Takes batch, detector, error (JSON). Lists a job among the failed ones, although it has a result.
+Register.freeing("fail_steps", function(c, batch, detector, error_json)
+  local raw, spec = redis.call("HGET", c.P .. "raws:" .. batch, detector), Base.read_batch(c, batch, "spec").spec
+  if raw and spec then
+    Leases.add_dead_letter(c, Base.make_job_id(batch, detector), batch, detector, error_json, 1, raw, spec)
+  end
+  return 1
 end)
 
 -- remove_outdated: Takes batch, revision of the raws or '', number of stored results that stay valid. Removes a batch that
@@ -190,3 +212,5 @@ Register.freeing("restore", function(c, batch, results_json, version, n_finished
   end
   return #detectors
 end)
+
+return Redo

@@ -33,7 +33,16 @@ class OutdatedError(AfterburnerMergeError):
 
 def has_same_origin(first: Provenance, second: Provenance) -> bool:
     """Whether two results come from the same image: the same raw, settings, calibs and software."""
-    names = ("raw_sha256", "config_hash", "calibs", "excluded_amps", "software_version", "payloads", "packages")
+    names = (
+        "raw_sha256",
+        "config_hash",
+        "calibs",
+        "excluded_amps",
+        "software_version",
+        "payloads",
+        "packages",
+        "failed_steps",
+    )
     return all(getattr(first, name) == getattr(second, name) for name in names)
 
 

@@ -13,6 +13,7 @@ from typing import Any
 from pydantic import ConfigDict, Field
 from pydantic.json_schema import SkipJsonSchema
 
+from payloads.measured import FAILURE_PREFIX
 from payloads.verdict.verdict import Judgement, Verdict
 from rapid.definitions.calib_admission import Admission, Standing
 from rapid.definitions.camera.purposes import Purpose
@@ -94,6 +95,7 @@ class Provenance(_CodeProvenance):
     applied: list[str] = Field(default_factory=list, description="Corrections applied, in order.")
     calibs: dict[str, str] = Field(default_factory=dict, description="Calib ids used, by kind.")
     excluded_amps: list[str] = _record_of_inputs(list, "The amplifiers that an exclusion has masked.")
+    failed_steps: dict[str, str] = _record_of_inputs(dict, "The error of each optional step whose output it lacks.")
     raw: str = Field(description="URI of the raw.")
     raw_sha256: str = Field(description="Checksum of the raw's bytes.")
     inputs: list[int] = Field(default_factory=list, description="Exposures combined, for a build.")
@@ -239,6 +241,11 @@ class DetectorStatus(Model):
 
     state: DetectorState
     reason: str | None = None
+    is_software_failure: bool = Field(
+        default=False,
+        exclude_if=lambda is_failure: not is_failure,
+        description="Whether it has failed for a reason that says nothing about its raw.",
+    )
 
     @property
     def is_dropped(self) -> bool:
@@ -343,6 +350,12 @@ class ExposureSummary(JobKindMixin, NoExtraFieldsModel):
         n_kept = sum(map(bool, reasons))
         subject = "It" if n_kept == len(reasons) else f"{n_kept} of {len(reasons)} CCDs"
         return f"{subject} {reason.rstrip('.')}. The earlier result is kept."
+
+    @property
+    def failure_notes(self) -> list[str]:
+        """A clause for each step whose output it lacks, because that has failed."""
+        notes = ((name, note) for name, note in self.metrics.items() if str(note).startswith(FAILURE_PREFIX))
+        return [f"the step {name.removesuffix('_note')} {note}" for name, note in notes if name.endswith("_note")]
 
     def _select_detectors(self, state: DetectorState) -> frozenset[int]:
         return frozenset(number for number, status in self.detectors.items() if status.state is state)

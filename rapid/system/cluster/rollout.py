@@ -224,7 +224,8 @@ def read_detector_samples(
                 for name in metrics
                 if isinstance(value := result.metrics.get(name), (int, float)) and not isinstance(value, bool)
             }
-            rows.append(DetectorSample(exposure, result.detector, result.timings.get("total_s", 0.0), metric_values))
+            duration_s = None if result.provenance.failed_steps else result.timings.get("total_s", 0.0)
+            rows.append(DetectorSample(exposure, result.detector, duration_s, metric_values))
         rows += [
             DetectorSample(exposure, failure["detector"], None, {})
             for failure in results.failures(camera, exposure=exposure)

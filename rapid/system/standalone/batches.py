@@ -3,6 +3,7 @@
 import asyncio
 import contextlib
 import os
+import time
 from collections.abc import AsyncIterator, Mapping, Sequence
 
 from rapid.base.runtime.line_process import has_secrets
@@ -14,6 +15,7 @@ from rapid.documents import from_attributes
 from rapid.errors import RapidError
 from rapid.head.batch_plans import plan_batches
 from rapid.head.batch_specs import make_batch_spec
+from rapid.job_queue.failed_jobs import is_software_failure
 from rapid.job_queue.models import PROMPT, BatchKey, BatchSpec, GatherJob, Job
 from rapid.stores.results.models import DetectorState, DetectorStatus, GatherReason, Scalar
 from rapid.stores.results.store import ResultsStore
@@ -21,7 +23,8 @@ from rapid.system.shared_modules import PAYLOAD_MODULES, load_shared_modules
 from rapid.system.standalone.exposures import FileExposure
 from rapid.system.standalone.job_cache import JobCache, JobInputs
 from rapid.worker.messages import ChildReply, ChildSettings
-from rapid.worker.process import PayloadChild
+from rapid.worker.process import ChildDiedError, PayloadChild
+from rapid.worker.step_faults import StepFaults
 
 MIN_JOBS_PER_PROCESS = 4
 """Minimum number of jobs for each additional payload process, because starting one takes as long as several jobs."""
@@ -94,6 +97,7 @@ class JobPool:
         self._children: list[PayloadChild] = []
         self._idle: list[PayloadChild] = []
         self._slots = asyncio.Semaphore(0)
+        self._step_faults = StepFaults()
         self._n_jobs = 0
 
     @contextlib.asynccontextmanager
@@ -130,7 +134,7 @@ class JobPool:
             details = reply.error or {}
             return JobFailedError(str(details.get("message")), code=str(details.get("code")))
         await asyncio.to_thread(self._results.put_result, reply.result)
-        if self._cache and inputs:
+        if self._cache and inputs and not reply.step_errors:
             self._cache.keep(inputs, reply.result, reply.raw_crc32)
         return reply.result.metrics
 
@@ -145,11 +149,23 @@ class JobPool:
         async with self._slots:
             child = self._idle.pop()
             try:
-                if child.pid is None:
-                    await child.start()
-                return await child.run(_make_job(batch, detector), timeout_s=batch.time_limit_ms / 1000)
+                return await self._run_in_child(child, self._step_faults.prepare(_make_job(batch, detector)))
             finally:
                 self._idle.append(child)
+
+    async def _run_in_child(self, child: PayloadChild, job: Job) -> ChildReply:
+        if child.pid is None:
+            await child.start()
+        begin_s = time.monotonic()
+        try:
+            reply = await child.run(job, timeout_s=job.time_limit_ms / 1000)
+        except ChildDiedError as error:
+            if not (step := child.running_step):
+                raise
+            without_step = self._step_faults.record_fault(job, step, error.to_dict(), lost_s=time.monotonic() - begin_s)
+            return await self._run_in_child(child, without_step)
+        self._step_faults.record_result(reply.result.timings if reply.result else {})
+        return reply
 
 
 def _make_job(batch: BatchSpec, detector: int) -> Job:
@@ -177,7 +193,9 @@ def make_gather_job(batch: BatchSpec, outcomes: JobOutcomes, quarantined: Mappin
         if detector in metrics:
             return DetectorStatus(state=DetectorState.FINISHED)
         if isinstance(error := outcomes.get(detector), RapidError):
-            return DetectorStatus(state=DetectorState.FAILED, reason=error.message)
+            return DetectorStatus(
+                state=DetectorState.FAILED, reason=error.message, is_software_failure=is_software_failure(error.code)
+            )
         if detector in batch.excluded:
             return DetectorStatus(state=DetectorState.EXCLUDED, reason=batch.excluded[detector])
         if detector in quarantined:

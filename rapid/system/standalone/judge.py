@@ -57,6 +57,9 @@ from rapid.worker.messages import ChildSettings
 CALIBRATION_ORDER = (ImageType.BIAS, ImageType.DARK, ImageType.FLAT, ImageType.SPOT)
 """Exposures of each type are corrected with the calibs of the types before it."""
 
+FAILED_STEP = "failed_step"
+"""Code of the problem of a file that is judged, although an optional step has failed."""
+
 
 async def judge_exposures(
     exposures: Sequence[FileExposure],
@@ -247,6 +250,7 @@ class _CameraProcessor:
         failed = problems.keys() - {exposure.paths[batch.raws[detector]] for detector in finished}
         files = tuple(path for path in exposure.files if path not in failed)
         can_be_judged = summary.verdict is not None or is_judged_by_features(summary, self._camera)
+        results: list[DetectorResult] = []
         if can_be_judged and summary.n_finished:
             results = self._summary_maker.recent_results.results_of(summary)
             calibs = tuple(sorted({kind for result in results for kind in result.provenance.calibs}))
@@ -255,6 +259,11 @@ class _CameraProcessor:
         else:
             message = "the exposure has no image that can be judged"
             problems = {path: FileProblem(path, "no_image", message) for path in files} | problems
+        for step, message in (item for result in results for item in result.provenance.failed_steps.items()):
+            problem = FileProblem(
+                files[0], FAILED_STEP, f"it is judged without the step {step}, which has failed: {message}"
+            )
+            problems.setdefault(files[0], problem)
         for problem in problems.values():
             self._callbacks.on_problem(problem)
 

@@ -18,6 +18,11 @@ class ElectronicsFeatures(StoredRecord):
     )
     missing: tuple[str, ...] = ()
     missing_reason: str = Field(default="", description="`not_read`, `not_arrived` or `not_processed`.")
+    n_unprocessed: int = Field(
+        default=0,
+        exclude_if=not_,
+        description="Number of the missing CCDs that software has failed. They may be sound.",
+    )
     n_amplifiers: int = 0
     is_nominal_guessed: bool = Field(
         default=False, description="Whether the nominal gains and read noises are guesses."
@@ -40,8 +45,8 @@ class ElectronicsFeatures(StoredRecord):
 
     @property
     def has_details(self) -> bool:
-        """Whether any detector has a result, is awaited or is missing. An imported visit may have only medians."""
-        return bool(self.n_results or self.n_pending or self.missing)
+        """Whether any detector has a result, is awaited or is lost. An imported visit may have only medians."""
+        return bool(self.n_results or self.n_pending or len(self.missing) > self.n_unprocessed)
 
     @property
     def faulty(self) -> tuple[str, ...]:
