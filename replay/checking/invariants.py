@@ -10,12 +10,12 @@ from dataclasses import dataclass, field
 from datetime import UTC, datetime
 
 from rapid.definitions.camera.models import Camera
-from rapid.definitions.pipeline.models import AFTERBURNER_SUFFIX, Pipeline, base_pipeline_name
+from rapid.definitions.pipeline.models import AFTERBURNER_SUFFIX, base_pipeline_name
 from rapid.definitions.pipeline.store import is_calib_build_pipeline
-from rapid.head.services.run_plans import RunLookup
 from rapid.job_queue.client import JobQueue
 from rapid.job_queue.models import BatchKey, BatchState
 from rapid.stores.products.directory import DirectoryStore
+from rapid.stores.results.due_jobs import DueJobStore
 from rapid.stores.results.models import SETTLED, DetectorState, ExposureSummary
 from rapid.stores.results.raw_changes import REVISION_KEY
 from rapid.stores.results.store import ResultsStore
@@ -257,26 +257,11 @@ class RawStateChecker:
             yield f"{key.id} has finished {len(state.finished)} detectors, the summary of {base} reports {n_reported}"
 
 
-def find_pending_afterburners(
-    job_queue: JobQueue, results: ResultsStore, camera: Camera, pipelines: Iterable[Pipeline]
-) -> Iterator[str]:
-    """Yield the afterburners that the head has not enqueued yet.
-
-    The head enqueues an afterburner after its exposure's summary, so for a moment the job queue does not show it.
-    """
-    afterburners = {pipeline.name: pipeline.after for pipeline in pipelines if pipeline.after is not None}
-    plans = RunLookup(camera, results)
-    for key in job_queue.recent(MAX_BATCHES) if afterburners else ():
-        afterburner = afterburners.get(key.pipeline)
-        state = job_queue.state(key)
-        if afterburner is None or state is None or not state.finished:
-            continue
-        if key.run != PROMPT_RUN:
-            plan = plans.find_by_run(key.run) if afterburner.after_runs == "every" else None
-            if plan is None or plan.is_cancelled:
-                continue
-        if job_queue.state(key.model_copy(update={"pipeline": afterburner.name})) is None:
-            yield f"{key.id}: its afterburner is not in the job queue"
+def find_due_jobs(results: ResultsStore, camera: Camera) -> Iterator[str]:
+    """Yield the marks that the head has not cleared yet. The job queue shows their work only once it is enqueued."""
+    for mark in DueJobStore(results.engine).list_due(camera.name):
+        subject = f"{mark.run}.{mark.exposure}.{mark.pipeline}" if mark.exposure else f"the night {mark.day_obs}"
+        yield f"{subject} has yet to be compared with its inputs"
 
 
 def find_unfinished_work(state: BatchState, delivered: Container[int]) -> Iterator[str]:

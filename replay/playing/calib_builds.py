@@ -7,7 +7,6 @@ the speed of the machine. So the head of a replay builds nothing, and the replay
 import asyncio
 from collections.abc import Callable, Collection
 
-from rapid.coordination.inputs.differences import is_prompt_sky_batch
 from rapid.definitions.camera.models import Camera
 from rapid.head.calibs.builds import CalibBuilder
 from rapid.head.calibs.decide import choose_builds
@@ -61,14 +60,6 @@ class PacedCalibBuilder(CalibBuilder):
                 return True
         return False
 
-    async def reprocess_images(self, exposures: Collection[int]) -> None:
-        """Enqueue those of some images of the sky again that came before their calibs, if the head does so."""
-        if not self._planner.camera.apply_late_calibs:
-            return
-        for summary in read_prompt_summaries(self._results, self._camera.name, exposures):
-            if is_prompt_sky_batch(_get_key(summary), summary.image_type):
-                await self._late_calib_reprocessor.requeue_if_calibs_late(_get_key(summary))
-
 
 def _get_key(summary: ExposureSummary) -> BatchKey:
     return BatchKey(run=PROMPT, exposure_id=summary.exposure, pipeline=summary.pipeline)
@@ -95,9 +86,7 @@ class CalibBuilds:
         recorded: Collection[BuildKey],
         wait_until_idle: Callable[[], bool],
     ) -> None:
-        """Run the builds that are due, and process the images again that lack them. It gives up if a wait fails."""
+        """Run the builds that are due, and wait for the images that the head then processes again. It gives up if a wait fails."""
         while wait_until_idle():
             if not self._runner.run(self._builder.enqueue_builds(exposures, is_due, recorded)):
-                self._runner.run(self._builder.reprocess_images(exposures))
-                wait_until_idle()
                 return

@@ -29,7 +29,7 @@ from replay.checking.invariant_questions import JobHistory, check_invariants
 from replay.checking.invariant_settling import hasten_due_nights
 from replay.checking.invariants import (
     RawStateChecker,
-    find_pending_afterburners,
+    find_due_jobs,
     truncate_problems,
 )
 from replay.checking.products import PLOT_TIMEOUT_S, Interruption
@@ -359,9 +359,7 @@ class ReplaySystem:
                 yield "jobs are running"  # This saves the slower checks.
             yield from state_checker.find_unfinished()
             yield from system_target.find_unfinished(answered)
-            yield from find_pending_afterburners(
-                self.job_queue, self.results, self.camera, default_pipeline_registry().pipelines
-            )
+            yield from find_due_jobs(self.results, self.camera)
             yield from state_checker.find_unfinished()
             for marks in hasten_due_nights(self.results, self.camera.name):
                 yield f"the verdicts of {marks.stage.night.day_obs} are not settled. {marks.error or ''}".rstrip()

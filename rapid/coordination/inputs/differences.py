@@ -18,12 +18,14 @@ from rapid.definitions.exposure.stored_metadata import StoredMetadata
 from rapid.definitions.pipeline.models import Pipeline
 from rapid.definitions.pipeline.store import find_pipeline_kind
 from rapid.definitions.pipeline_kinds import JobKind, PipelineKind
-from rapid.job_queue.models import PROMPT, BatchKey
+from rapid.job_queue.models import BatchKey
 from rapid.stores.calibs.chooser import REGISTRATION_DELAY, CalibChooser
 from rapid.stores.exclusions.decide import AMPS_KEY, ExcludedComponents, masks_amps
 from rapid.stores.exclusions.store import ExclusionStore
 from rapid.stores.results.models import DetectorResult, DetectorState, ExposureSummary
 from rapid.stores.results.provenance import list_calib_ids
+from rapid.stores.results.raw_changes import RawChanges
+from rapid.stores.results.raw_contents import EnqueuedRawStore
 from rapid.stores.results.store import ResultsStore
 
 
@@ -67,12 +69,8 @@ class Difference:
         return f"{self.kind.name} {self.detector} {self.wanted}"
 
 
-def is_prompt_sky_batch(key: BatchKey, image_type: str) -> bool:
-    """Return whether a batch has the prompt results of a sky image."""
-    return key.run == PROMPT and _gets_late_calibs(key, image_type)
-
-
-def _gets_late_calibs(key: BatchKey, image_type: str) -> bool:
+def gets_late_calibs(key: BatchKey, image_type: str) -> bool:
+    """Return whether a batch would be calibrated anew by a calib of ours that has come late."""
     if find_pipeline_kind(key.pipeline) is PipelineKind.SUPPLEMENT:
         return False  # The observatory's tasks take their calibs from its repository.
     return key.job_kind is JobKind.RAW and is_on_sky(image_type, {})
@@ -134,10 +132,17 @@ class StoredInputs:
             elif status.state is DetectorState.EXCLUDED:
                 # A job whose raw is gone has this state too.
                 if status.reason in self._exclusions.list_descriptions(self._camera.name, detector):
-                    job = None if detector in self.results else detector
+                    job = None if self._has_result_of_current_raw(detector) else detector
                     yield Difference(Input.EXCLUSION, job, f"with {name}", f"{name} is no longer excluded")
             elif (amps := sorted(excluded.amps.get(name, ()))) != self._list_summarised_amps(name):
                 yield _describe_amps(None, name, amps)
+
+    def _has_result_of_current_raw(self, detector: int) -> bool:
+        """Return whether a detector has a result, and its raw was not corrected while it was excluded."""
+        if detector not in self.results:
+            return False
+        changes = EnqueuedRawStore(self._store.engine).list_changes(self._camera.name, self.summary.day_obs)
+        return changes.get(self.summary.exposure, RawChanges()).is_of_current_raw(self.results[detector])
 
     def _list_summarised_amps(self, detector_name: str) -> list[str]:
         return sorted(self.summary.info.get(AMPS_KEY, {}).get(detector_name, ()))
@@ -155,7 +160,7 @@ class StoredInputs:
             return True
         if self._store.list_withdrawn_calibs(list_calib_ids(summary.provenance)):
             return True
-        return _gets_late_calibs(self.key, summary.image_type) and self._store.has_calibs_since(
+        return gets_late_calibs(self.key, summary.image_type) and self._store.has_calibs_since(
             self._camera.name,
             created_at=self._find_earliest_job_start() - REGISTRATION_DELAY,
             valid_at=None if self._camera.apply_late_calibs else summary.metadata.begin,
@@ -173,7 +178,7 @@ class StoredInputs:
                 if (record := withdrawn.get(calib_id)) and not (record.retired_at or record.has_lost_file):
                     input_kind = Input.LOST_CALIB if record.has_lost_series else Input.WITHDRAWN_CALIB
                     yield Difference(input_kind, result.detector, f"not {calib_id}", f"its {kind} has been withdrawn")
-            if _gets_late_calibs(self.key, result.image_type):
+            if gets_late_calibs(self.key, result.image_type):
                 yield from self._find_late_calibs(result)
 
     def _find_late_calibs(self, result: DetectorResult) -> Iterator[Difference]:

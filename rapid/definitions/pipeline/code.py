@@ -72,6 +72,8 @@ def describe_code_changes(stored: CodeByStage, present: CodeByStage) -> list[str
     reasons: list[str] = []
     for stage, codes in stored.items():
         for code in codes:
-            changes = [list(code.list_changes(other)) for other in present.get(stage, ())]
-            reasons.extend(min(changes, key=len) if changes else ())
+            changes: list[list[str]] = [list(code.list_changes(other)) for other in present.get(stage, ())]
+            if changes:
+                fewest = min(changes, key=len)
+                reasons += fewest
     return list(dict.fromkeys(reasons))

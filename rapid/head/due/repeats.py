@@ -159,7 +159,8 @@ class BatchRepeater:
         if is_busy(state):
             return Waiting(Wait.WORK, lane)
         if state is not None:  # Its jobs may have ended since the batch was read.
-            batch = await asyncio.to_thread(self._reader.read, key, marks) or batch
+            newer = await asyncio.to_thread(self._reader.read, key, marks)
+            batch = newer or batch
         return await self._enqueue_afterburner(batch, batch.afterburner, state, lane) if batch.afterburner else None
 
     async def _enqueue_afterburner(

@@ -6,6 +6,7 @@ bad ones, and one new summary follows.
 """
 
 import asyncio
+from typing import Any
 
 import structlog
 
@@ -89,7 +90,8 @@ class RedoRequestHandler(RequestHandler):
         plan.skip(key, reasons)
         batch.detectors = batch.detectors.difference(reasons)
 
-        job = {"run": key.run, "exposure": key.exposure_id, "pipeline": key.pipeline, "request": self.record.request_id}
+        job: dict[str, Any] = {"run": key.run, "exposure": key.exposure_id, "pipeline": key.pipeline}
+        job["request"] = self.record.request_id
         rows = [make_mark(camera.name, DueReason.REPEAT, detector=detector, **job) for detector in batch.detectors]
         await asyncio.to_thread(self._marks.replace, (), rows)
         batch.is_marked, batch.has_ended = True, not rows

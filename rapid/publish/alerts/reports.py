@@ -227,7 +227,8 @@ class ReportSender(StoredMessageSender):
         due = await in_thread(self._list_due)
         for (day_obs, number), waiting in due.items():
             if not self.outbox.holds(key := f"report of {day_obs}" + (f", correction {number}" if number else "")):
-                prepare, give_up = (partial(call, key, day_obs, waiting) for call in (self._prepare, self._give_up))
+                prepare = partial(self._prepare, key, day_obs, waiting)
+                give_up = partial(self._give_up, key, day_obs, waiting)
                 self.outbox.enqueue(OutboxMessage(key, prepare, on_sent=self._wakeup.set, on_given_up=give_up))
         return len(due)
 

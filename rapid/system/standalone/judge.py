@@ -132,7 +132,8 @@ async def judge_exposures(
             draws_mosaics=False,
             defers_verdicts=True,
         )
-        job_cache = cache and JobCache(cache, setup_key, results, folder, make_key(plan.word_on_calibrations.rows))
+        observers_key = make_key(plan.word_on_calibrations.rows)
+        job_cache = JobCache(cache, setup_key, results, folder, observers_key) if cache else None
         pool = JobPool(child_settings, results, n_workers=n_workers, cache=job_cache)
         hindsight = HindsightReporter(results, callbacks.on_verdict, requirements=check_requirements(settings))
         try:

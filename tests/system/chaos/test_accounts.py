@@ -9,17 +9,17 @@ import redis
 from astropy.io import fits
 
 from rapid.definitions.camera.store import load_camera
-from rapid.definitions.pipeline.models import Pipeline
 from rapid.job_queue.client import JobQueue
 from rapid.job_queue.keys import prefix
 from rapid.job_queue.models import BatchKey, BatchSpec, WorkerSpec
 from rapid.job_queue.redo import redo
 from rapid.stores.products.directory import DirectoryStore
 from rapid.stores.products.naming import detector_key
+from rapid.stores.results.due_jobs import DueJobStore
 from rapid.stores.results.models import DetectorState, DetectorStatus
 from rapid.stores.results.raw_changes import REVISION_KEY
 from rapid.stores.results.store import open_results
-from replay.checking.invariants import RawStateChecker, find_pending_afterburners
+from replay.checking.invariants import RawStateChecker, find_due_jobs
 from replay.checking.products import PLOT_TIMEOUT_S, Interruption
 from replay.recording.delivered import DeliveryLog, RawDelivery
 from tests.support.records import WHEN, make_result, make_summary
@@ -270,17 +270,10 @@ def test_a_plot_newer_than_the_cutoff_need_not_be_referenced_yet(night):
     assert list(night.state_checker.products.find_problems(until_s=written_s)) == []
 
 
-def test_an_afterburner_is_pending_until_the_head_has_enqueued_it(night):
-    def list_pending():
-        return list(find_pending_afterburners(night.job_queue, night.results, load_camera("LSSTCam"), [quicklook]))
-
-    quicklook = Pipeline(name="quicklook", version="1", description="Quick look", steps=[{"payload": "assemble"}])
-    assert list_pending() == []
-    quicklook = quicklook.model_copy(update={"afterburner": quicklook.steps})
-    assert list_pending() == [f"prompt.{EXPOSURE}.quicklook: its afterburner is not in the job queue"]
-    key = BatchKey(exposure_id=EXPOSURE, pipeline="quicklook_after")
-    raws = {0: "/raws/0.fits"}
-    night.job_queue.post(
-        BatchSpec(key=key, camera="LSSTCam", image_type="science", expected=frozenset(raws), raws=raws)
-    )
-    assert list_pending() == []
+def test_a_batch_is_unfinished_until_the_head_has_cleared_its_marks(night):
+    camera, marks = load_camera("LSSTCam"), DueJobStore(night.results.engine)
+    assert set(find_due_jobs(night.results, camera)) == {
+        f"prompt.{EXPOSURE}.quicklook has yet to be compared with its inputs"
+    }
+    marks.replace([mark.id for mark in marks.list_due(camera.name)])
+    assert not any(find_due_jobs(night.results, camera))

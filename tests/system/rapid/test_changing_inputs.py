@@ -202,7 +202,7 @@ def fleet(tmp_path, monkeypatch) -> Iterator[Fleet]:
 
 @pytest.mark.parametrize("seed", [1, 2])
 def test_results_follow_their_inputs_through_a_random_history(fleet, seed):
-    rng = random.Random(seed) - it only orders the changes
+    rng = random.Random(seed)
     history = History(fleet, rng)
     changes = [
         history.take_late_biases,

@@ -8,7 +8,7 @@ from datetime import UTC, datetime, timedelta
 import pytest
 
 from payloads.lsst_pipeline.butler_payload import ButlerPipeline, ButlerPipelineConfig
-from rapid.coordination.inputs.differences import is_prompt_sky_batch
+from rapid.coordination.inputs.differences import gets_late_calibs
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.duties import READ_ONLY_BUTLER_VARIABLE
 from rapid.gather.visit_pipeline import VisitPipelineStep
@@ -122,7 +122,7 @@ async def test_a_supplement_has_no_verdict_and_leaves_room_for_a_wavefront(site,
     system.work(frame, "aos_theirs")
     assert judge_summary(make_summary(1, pipeline="theirs"), system.results) is None
     key = BatchKey(exposure_id=frame.info.exposure_id, pipeline="theirs")
-    assert not is_prompt_sky_batch(key, "science"), "a new calib of ours does not repeat it"
+    assert not gets_late_calibs(key, "science"), "a new calib of ours does not repeat it"
 
     supplements = [asyncio.create_task(system.gather(frame)) for _ in range(3)]
     assert "skipped" in (await next(asyncio.as_completed(supplements)))["visit_pipeline_note"]

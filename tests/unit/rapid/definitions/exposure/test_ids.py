@@ -27,7 +27,10 @@ def test_ignored_exposures_are_grouped_by_their_night_whatever_the_controller():
 
 def test_no_other_module_takes_ids_apart():
     sources = [path for top in ("rapid", "payloads", "replay") for path in (ROOT / top).rglob("*.[pj][ys]")]
-    with_arithmetic = {path.name for path in sources if "vendor" not in path.parts and ARITHMETIC.search(_code(path))}
+    exempt = {"vendor", "migrations"}  # A revision is frozen, and so imports nothing that may change.
+    with_arithmetic = {
+        path.name for path in sources if exempt.isdisjoint(path.parts) and ARITHMETIC.search(_code(path))
+    }
     assert with_arithmetic == {"ids.py", "exposure_ids.js"}
 
 
