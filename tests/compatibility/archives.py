@@ -26,6 +26,7 @@ COMMITS = (
     "cb0f03b2",
     "f5ea1961",
     "ca0dc442",
+    "3799aab7",
 )
 """The commits that have written an archive, oldest first."""
 
