@@ -41,6 +41,7 @@ COMMANDS = {
     "night": CommandEntry(
         "Report on nights and targets; collect the files worth keeping.", "rapid.cli.night.command:night_app"
     ),
+    "undo": CommandEntry("List the changes that people have made, or undo one.", "rapid.cli.undo:undo"),
     "focus": CommandEntry("Advise where to set the focuser.", "rapid.cli.focus:focus"),
     "export": CommandEntry("Write the calibrated image of an exposure as one FITS file.", "rapid.cli.export:export"),
     "baselines": CommandEntry(
@@ -88,7 +89,7 @@ SECTIONS = {
     "Telescope and camera": ("focus", "camera", "baselines"),
     "Calibration": ("calib", "export", "exclude", "catalogue", "template"),
     "Processing": ("process", "request", "campaign", "import", "control", "jobs", "pipeline", "patterns", "visit"),
-    "Operations": ("cleanup", "cluster", "migrate", "sinks", "replay", "acl", "warm-up"),
+    "Operations": ("undo", "cleanup", "cluster", "migrate", "sinks", "replay", "acl", "warm-up"),
     "Roles": ("head", "worker", "gather", "display", "publish", "ingest"),
 }
 """The commands under each heading of `rapid --help-all`. A role is a long-running process with one task."""

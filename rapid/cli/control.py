@@ -50,7 +50,8 @@ control_app = CommandGroup(
 )
 
 
-def _open_control_store(stores: Stores) -> "ControlStore":
+def open_control_store(stores: Stores) -> "ControlStore":
+    """Return the control state of the camera."""
     from rapid.coordination.control.store import ControlStore
 
     return ControlStore(stores.job_queue.connection, stores.camera, default_pipeline_registry())
@@ -165,7 +166,7 @@ def get(
 
     Example: rapid control get pattern
     """
-    document = _open_control_store(stores).read()
+    document = open_control_store(stores).read()
     if field is None:
         _print_state(document, as_json=as_json)
         return
@@ -215,7 +216,7 @@ def set_(
     for name, value in as_patch(values).items():
         is_mapping = isinstance(value, dict) and isinstance(patch.get(name), dict)
         patch[name] = merge(patch[name], value) | value if is_mapping else value
-    store = _open_control_store(stores)
+    store = open_control_store(stores)
     try:
         document = _apply_change(store, patch, id_changes, reason=reason, if_version=if_version)
     except RefusedError as error:
@@ -254,7 +255,7 @@ def history(
 
     Example: rapid control history --limit 5
     """
-    changes = _open_control_store(stores).history(limit)
+    changes = open_control_store(stores).history(limit)
     print_list(changes, _format_change, as_json=as_json, if_empty="never changed")
 
 

@@ -36,6 +36,7 @@ from rapid.display.api.calibrations.masters import calib_routes
 from rapid.display.api.calibrations.routes import calibration_routes
 from rapid.display.api.cameras import camera_routes
 from rapid.display.api.campaigns.routes import CampaignService, campaign_routes
+from rapid.display.api.changes import change_routes
 from rapid.display.api.cluster.routes import cluster_routes
 from rapid.display.api.control import control_routes
 from rapid.display.api.detector_selection import detector_selection_routes
@@ -76,6 +77,7 @@ from rapid.display.pages.report import report_routes
 from rapid.display.pages.routes import monitoring_page_routes, page_routes
 from rapid.display.pages.url_parameters import make_url_validator
 from rapid.display.path_prefix import PathPrefix
+from rapid.display.receipts import Receipts
 from rapid.display.repeated_changes import RepeatedChanges
 from rapid.display.settings import DisplaySettings
 from rapid.display.site import CameraRouter, make_other_camera_settings
@@ -240,7 +242,8 @@ def create_app(
         dependencies=[Depends(access.check_host), Depends(check_parameters)],
     )
     app.state.access, app.state.readers = access, readers
-    app.add_middleware(RepeatedChanges, job_queue=job_queue, is_authenticated=access.is_authenticated)
+    app.add_middleware(Receipts)
+    app.add_middleware(RepeatedChanges, job_queue=job_queue, authenticate=access.authenticate)
     app.add_middleware(BodySizeLimit)
     app.add_middleware(BodySizeLimit, max_bytes=MAX_ANONYMOUS_BODY_BYTES, applies=is_anonymous_request)
     app.add_middleware(GZipMiddleware, minimum_size=1024, compresslevel=5)
@@ -279,6 +282,7 @@ def create_app(
     app.include_router(alert_routes(archive))
     app.include_router(log_routes(archive, known_exposures))
     app.include_router(review_routes(archive))
+    app.include_router(change_routes(reader, control_store))
     app.include_router(calibration_routes(archive))
     app.include_router(report_routes(reader), dependencies=[Depends(make_url_validator(archive))])
     app.include_router(target_routes(reader))

@@ -78,6 +78,7 @@ class ProcessingChooser:
         self._n_exposures_seen = 0
         self._newest_exposure_key = 0
         self._last_row_fraction = 1.0
+        self._last_pattern: str | None = None
 
     async def resume(self) -> None:
         """Continue from the previous leader, with the pattern phase and shedding level of the newest exposure."""
@@ -139,6 +140,9 @@ class ProcessingChooser:
         guaranteed = is_requested or is_guaranteed(
             info, control_state.guaranteed, header_flag=header.get(control_state.guaranteed_header)
         )
+        if self._last_pattern not in {None, control_state.pattern}:
+            self._shedder = LoadShedder()  # Its level was a step below another pattern.
+        self._last_pattern = control_state.pattern
         shedding = SheddingDecision(level=0)
         if is_newest and not guaranteed and not info.image_type.is_calibration:
             active_detectors = (self._camera.science_ids if expected is None else expected) - excluded.keys()

@@ -1,25 +1,32 @@
 """Remember the replies to changes over HTTP for a while, so that any display can repeat one instead of the change."""
 
+from typing import NamedTuple
+
 from rapid.job_queue.redis_operation import Command, RedisOperation
 
 KEPT_FOR_S = 600
 """Time for which a reply is kept. It outlasts a restart of the display, and a user's second attempt."""
 
-UNDER_WAY = b""
-"""Stands for the reply to a change that has begun."""
+
+class EarlierChange(NamedTuple):
+    """The digest of a request that has used a key, and its reply. That is empty while the change is under way."""
+
+    fingerprint: str
+    reply: bytes
 
 
-def claim_change(prefix: str, digest: str) -> RedisOperation[bytes | None]:
-    """Record that a change begins, and return None. If it has begun before, return its reply or `UNDER_WAY`."""
+def claim_change(prefix: str, digest: str, fingerprint: str) -> RedisOperation[EarlierChange | None]:
+    """Record that a change begins, and return None. If its key has been used, return for what."""
     key = f"{prefix}answered:{digest}"
-    if (yield Command(("SET", key, UNDER_WAY, "NX", "EX", KEPT_FOR_S))):
+    if (yield Command(("SET", key, fingerprint, "NX", "EX", KEPT_FOR_S))):
         return None
-    return bytes((yield Command(("GET", key))) or UNDER_WAY)
+    earlier_fingerprint, _, reply = bytes((yield Command(("GET", key))) or b"").partition(b" ")
+    return EarlierChange(earlier_fingerprint.decode(), reply)
 
 
-def record_reply(prefix: str, digest: str, reply: bytes) -> RedisOperation[None]:
+def record_reply(prefix: str, digest: str, fingerprint: str, reply: bytes) -> RedisOperation[None]:
     """Record the reply to a change that was made."""
-    yield Command(("SET", f"{prefix}answered:{digest}", reply, "EX", KEPT_FOR_S))
+    yield Command(("SET", f"{prefix}answered:{digest}", f"{fingerprint} ".encode() + reply, "EX", KEPT_FOR_S))
 
 
 def release_change(prefix: str, digest: str) -> RedisOperation[None]:

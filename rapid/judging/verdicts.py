@@ -6,6 +6,7 @@ Wavefronts, guiders and the mount are measured separately from the images, and o
 import math
 import statistics
 from collections.abc import Iterable, Iterator, Sequence
+from datetime import datetime
 from functools import cache
 from itertools import chain, groupby
 from operator import attrgetter
@@ -75,6 +76,7 @@ def judge_summary(
     camera: Camera | None = None,
     stores_features: bool = True,
     is_deferred: bool = False,
+    limits_as_of: datetime | None = None,
 ) -> Verdict | None:
     """Store the features of a summary's exposure and return its verdict; None if it has no science images.
 
@@ -95,6 +97,8 @@ def judge_summary(
     is_deferred
         Whether an exposure with features gets no verdict, because the caller will judge it with hindsight. The caller
         must first store the baselines of the nights.
+    limits_as_of
+        The time at which the observers' limits are taken; by default the present.
 
     Raises
     ------
@@ -103,7 +107,7 @@ def judge_summary(
     """
     camera, limits = camera or load_camera(summary.camera), ObserverLimitStore(results.engine)
     loaded_requirements = _add_own_limits(
-        limits.read_requirements(summary.camera, summary.day_obs, requirements), summary
+        limits.read_requirements(summary.camera, summary.day_obs, requirements, as_of=limits_as_of), summary
     )
     series = SeriesJudge(
         results.engine,
@@ -232,6 +236,7 @@ def revise_verdicts(
     *,
     requirements: Path | None = None,
     trial: Sequence[Requirement] = (),
+    without: LimitedQuantity | None = None,
     memo: Memo | None = None,
 ) -> Iterator[tuple[ExposureSummary, Assessment]]:
     """Yield those summaries of one night whose verdict with hindsight takes the place of the stored one, with it.
@@ -243,6 +248,8 @@ def revise_verdicts(
     ----------
     trial
         Further requirements, to try them without storing them.
+    without
+        A quantity whose limit by an observer is left out.
     memo
         What an earlier call has computed for this night.
     """
@@ -251,7 +258,9 @@ def revise_verdicts(
     forgotten = ForgettingStore(results.engine).list_forgotten(summaries[0].camera, first_day_obs=summaries[0].day_obs)
     kept = sorted((summary for summary in summaries if summary.exposure not in forgotten), key=_find_position)
     camera = find_camera(summaries[0].camera)
-    for summary, revised in _judge_night(kept, results, requirements, camera, trial=trial, memo=memo or Memo()):
+    for summary, revised in _judge_night(
+        kept, results, requirements, camera, trial=trial, without=without, memo=memo or Memo()
+    ):
         if revised is not None and not _has_lost_comparison(revised.verdict, summary.verdict):
             yield summary, revised
 
@@ -308,12 +317,15 @@ def _judge_night(
     camera: Camera | None,
     *,
     trial: Sequence[Requirement],
+    without: LimitedQuantity | None = None,
     memo: Memo,
 ) -> Iterator[tuple[ExposureSummary, Assessment | None]]:
     if not summaries:
         return
     first = summaries[0]
-    in_force = ObserverLimitStore(results.engine).read_requirements(first.camera, first.day_obs, site_file, trial=trial)
+    in_force = ObserverLimitStore(results.engine).read_requirements(
+        first.camera, first.day_obs, site_file, trial=trial, without=without
+    )
     requirements = memo.intern("requirements", _add_own_limits(in_force, first))
     series = SeriesJudge(results.engine, requirements, with_hindsight=True, memo=memo)
 

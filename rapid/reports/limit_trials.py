@@ -40,6 +40,7 @@ Anything that drifts sets a night's last exposures apart, and so tight a limit w
 """
 
 ValuesByExposure = Mapping[int, float]
+GradesByExposure = Mapping[int, Judgement]
 
 
 class GradeChange(FrozenModel):
@@ -65,6 +66,9 @@ class LimitTrial(FrozenModel):
     n_kept: int = Field(description="Number of exposures beyond it that keep an observer's Good or Usable.")
     changes: list[GradeChange] = Field(default_factory=list, description="All changes of the grades that count.")
     n_bad: tuple[int, int] = Field(default=(0, 0), description="Number of Bad exposures of the sky, before and after.")
+    n_judged: int = Field(
+        default=0, description="Number of exposures of the sky with a grade, of which `n_bad` counts."
+    )
 
 
 def _list_beyond(quantity: LimitedQuantity, limit: float, values: ValuesByExposure) -> list[int]:
@@ -169,34 +173,41 @@ class LimitTrials:
     def try_limit(self, quantity: LimitedQuantity, limit: float) -> LimitTrial:
         """Return what a limit on one of the `OBSERVERS_QUANTITIES` would do."""
         opinions, values = read_opinions(self._results, self._camera.name, self._day_obs), self._list_values(quantity)
+        before, after = self._grade(quantity, limit)
+        changes = _compare_grades(before, after)
+        n_bad = tuple(list(grades.values()).count(Judgement.BAD) for grades in (before, after))
+        overrides, _ = decide_grades(opinions, dict.fromkeys(opinions, Judgement.BAD))
+        outcome = {"changes": changes, "n_bad": n_bad, "n_judged": len(before)}
+        if quantity is LimitedQuantity.IMAGE_QUALITY and not self._camera.has_pixel_scale:
+            return try_limit(quantity, limit, values, overrides).model_copy(update=outcome | {"unit": "px"})
+        return try_limit(quantity, limit, values, overrides).model_copy(update=outcome)
+
+    def list_changes(self, quantity: LimitedQuantity, limit: float | None) -> list[GradeChange]:
+        """Return how the grades that count would change with another limit, or without the observer's."""
+        return _compare_grades(*self._grade(quantity, limit))
+
+    def _grade(self, quantity: LimitedQuantity, limit: float | None) -> tuple[GradesByExposure, GradesByExposure]:
+        """Return the grades that count now, and those that would."""
         verdicts = {one.exposure: verdict for one in self._summaries if (verdict := self._hindsight.get_verdict(one))}
         computed = {exposure_id: verdict.counted_grade for exposure_id, verdict in verdicts.items()}
-
-        tried = dict.fromkeys(_list_beyond(quantity, limit, values), Judgement.BAD)
-        may_rise = {one for one, verdict in verdicts.items() if one not in tried and _may_rise(verdict, quantity)}
+        if limit is None:  # The site's limit may be stricter or milder, so any grade may change.
+            tried, uncertain, trial = {}, set(verdicts), []
+        else:
+            tried = dict.fromkeys(_list_beyond(quantity, limit, self._list_values(quantity)), Judgement.BAD)
+            uncertain = {one for one, verdict in verdicts.items() if one not in tried and _may_rise(verdict, quantity)}
+            trial = [make_requirement(self._camera.name, quantity, limit, source=TRIAL_SOURCE)]
+        summaries = [summary for summary in self._summaries if summary.exposure in uncertain]
         for summary, revised in revise_verdicts(
-            [summary for summary in self._summaries if summary.exposure in may_rise],
-            self._results,
-            requirements=self._requirements,
-            trial=[make_requirement(self._camera.name, quantity, limit, source=TRIAL_SOURCE)],
+            summaries, self._results, requirements=self._requirements, trial=trial, without=quantity
         ):
             tried[summary.exposure] = revised.verdict.counted_grade
 
+        opinions = read_opinions(self._results, self._camera.name, self._day_obs)
         before, after = (
             {one: opinions.get(one, NO_OPINION).apply(grade) or grade for one, grade in grades.items()}
             for grades in (computed, computed | tried)
         )
-        changes = [
-            GradeChange(exposure_id=exposure_id, before=grade, after=after[exposure_id])
-            for exposure_id, grade in before.items()
-            if after[exposure_id] is not grade
-        ]
-        n_bad = tuple(list(grades.values()).count(Judgement.BAD) for grades in (before, after))
-        overrides, _ = decide_grades(opinions, dict.fromkeys(opinions, Judgement.BAD))
-        outcome = {"changes": changes, "n_bad": n_bad}
-        if quantity is LimitedQuantity.IMAGE_QUALITY and not self._camera.has_pixel_scale:
-            return try_limit(quantity, limit, values, overrides).model_copy(update=outcome | {"unit": "px"})
-        return try_limit(quantity, limit, values, overrides).model_copy(update=outcome)
+        return before, after
 
     def suggest(self, overridden: frozenset[int]) -> LimitTrial | None:
         """Return a limit that explains some overrides."""
@@ -208,6 +219,14 @@ class LimitTrials:
     def _list_values(self, quantity: LimitedQuantity) -> ValuesByExposure:
         values = ((summary.exposure, self._hindsight.get_values(summary).get(quantity)) for summary in self._summaries)
         return {exposure_id: value for exposure_id, value in values if value is not None}
+
+
+def _compare_grades(before: GradesByExposure, after: GradesByExposure) -> list[GradeChange]:
+    return [
+        GradeChange(exposure_id=exposure_id, before=grade, after=after[exposure_id])
+        for exposure_id, grade in before.items()
+        if after[exposure_id] is not grade
+    ]
 
 
 def _may_rise(verdict: Verdict, quantity: LimitedQuantity) -> bool:

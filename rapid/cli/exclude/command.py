@@ -110,19 +110,12 @@ def end(
     exclusion_store = ExclusionStore(stores.results.engine)
     end_time = parse_validity_time(at, "--at", is_end=True) if at else estimate_next_exposure_time(stores)
     unexpired_exclusions = exclusion_store.list_unexpired(stores.camera.name, min(end_time, stores.now))
-    ended: list[Exclusion] = []
-    try:
-        for exclusion_id in find_exclusions(which, unexpired_exclusions, stores.camera):
-            ended.append(  # noqa: PERF401 - a comprehension would lose the earlier ones on an error
-                exclusion_store.end(
-                    stores.camera.name, exclusion_id, by=whoami(), at=end_time, now=stores.now, reason=reason, undo=undo
-                )
-            )
-    finally:
-        if ended:  # Notify about those that were ended, even if a later one raised an error.
-            stores.notify(
-                "exclusion_changed", what="undone" if undo else "ended", names=[exclusion.name for exclusion in ended]
-            )
+    camera, ids = stores.camera.name, list(find_exclusions(which, unexpired_exclusions, stores.camera))
+    exclusion_store.end(camera, *ids, by=whoami(), at=end_time, now=stores.now, reason=reason, undo=undo)
+    ended = [exclusion_store.get(camera, exclusion_id) for exclusion_id in ids]
+    stores.notify(
+        "exclusion_changed", what="undone" if undo else "ended", names=[exclusion.name for exclusion in ended]
+    )
     print_result(ended, _format_table(ended, now=stores.now, with_history=True), as_json=as_json)
 
 

@@ -145,15 +145,9 @@ def include(
 
     Example: rapid exclude include 7 --reason 'it was the wrong one'
     """
-    store, undone = BadExposureStore(stores.results.engine), list["ExcludedExposure"]()
-    try:
-        for exclusion_id in numbers:
-            undone.append(store.undo(stores.camera.name, exclusion_id, by=whoami(), now=stores.now, reason=reason))
-    finally:
-        if undone:
-            stores.notify(
-                "exclusion_changed", what="exposures included", names=[exclusion.name for exclusion in undone]
-            )
+    store = BadExposureStore(stores.results.engine)
+    undone = store.include(stores.camera.name, numbers, by=whoami(), now=stores.now, reason=reason)
+    stores.notify("exclusion_changed", what="exposures included", names=[exclusion.name for exclusion in undone])
     _print_exclusions(undone, as_json=as_json)
 
 

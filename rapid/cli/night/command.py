@@ -126,10 +126,11 @@ def log(
             flag = "".join(f" [{mark.value}]" for mark in (entry.flag, entry.verdict) if mark)
             subject = entry.short_name or "night "
             if len(note.entries) > 1:
-                subject = f"{len(note.entries)} exposures from {subject} to {note.entries[-1].short_name}"
+                subject = note.subject
             if note.lacks_results:
                 subject += " (no results yet; check the number)"
-            print(f"{entry.created_at:%H:%M:%S} {subject} {one_line(entry.author)}{flag}: {one_line(entry.text)}")
+            text = one_line(entry.text + (f" (edited by {entry.edited_by})" if entry.edited_by else ""))
+            print(f"{entry.created_at:%H:%M:%S} {subject} {one_line(entry.author)}{flag}: {text}")
         if not entries:
             print(f"the log of {day_obs} is empty")
 

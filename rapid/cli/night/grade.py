@@ -40,7 +40,9 @@ def grade(
     from payloads.verdict.verdict import Judgement
     from rapid.definitions.exposure.ids import exposure_id_to_day_obs
     from rapid.judging.hindsight import NO_HINDSIGHT, read_stored_hindsight
+    from rapid.stores.changes.models import take_receipt
     from rapid.stores.nightlog.night import load_compact_exposure_summaries, select_main_pipeline_summaries
+    from rapid.stores.nightlog.opinions import describe_overruling
     from rapid.stores.nightlog.store import NightLog
     from rapid.stores.results.due import NightKey
 
@@ -63,8 +65,10 @@ def grade(
         log.retract_all(camera, [entry.id for entry in entries], by=whoami(), now=stores.now)
         print(f"Removed the observer's grade of {pluralize({entry.exposure_id for entry in entries}, 'exposure')}.")
     else:
-        log.grade(camera, computed, Judgement(choice.value), author=whoami(), now=stores.now, text=reason)
-        print(f"Graded {pluralize(computed, 'exposure')} {choice.capitalize()}. The grade `computed` undoes this.")
+        with take_receipt() as receipt:
+            log.grade(camera, computed, Judgement(choice.value), author=whoami(), now=stores.now, text=reason)
+        receipt.add_remark(describe_overruling(results, camera, computed))
+        print(f"{receipt.outcome} `rapid undo {receipt.change_id}` undoes this.")
     for day_obs, _ in groupby(sorted(computed), exposure_id_to_day_obs):
         stores.notify("log_changed", what="graded", day_obs=day_obs)
 

@@ -120,8 +120,8 @@ class ControlBackup:
 
 
 def _to_record(camera: str, change: ControlChange, state: ControlState) -> ControlChangeRecord:
-    fields = change.model_dump(exclude={"before", "after"})
-    changed = {"before": change.before, "after": change.after}
+    fields = change.model_dump(exclude={"before", "after", "undoes"})
+    changed = change.model_dump(include={"before", "after", "undoes"})
     return ControlChangeRecord(camera=camera, change=changed, state=state.model_dump(mode="json"), **fields)
 
 

@@ -155,10 +155,13 @@ class ControlChange(FrozenModel):
     reason: str = ""
     before: dict[str, Any] = Field(description="The fields that changed, as they were.")
     after: dict[str, Any] = Field(description="The fields that changed, as they are now.")
+    undoes: int | None = Field(
+        default=None, exclude_if=lambda version: version is None, description="The version that it has undone."
+    )
 
     def document(self, state: ControlState) -> ControlDocument:
         """Return the document after this change, with the state that it led to."""
-        return ControlDocument(state=state, **self.model_dump(exclude={"door", "before", "after"}))
+        return ControlDocument(state=state, **self.model_dump(exclude={"door", "before", "after", "undoes"}))
 
 
 def _check_pattern(text: str) -> None:

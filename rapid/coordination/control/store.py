@@ -22,6 +22,7 @@ from rapid.coordination.control.rules import (
     patch_state,
     validate_state,
 )
+from rapid.coordination.control.undo import ID_PREFIX, describe_fields, make_undo_patch
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.identifier_fields import using_camera
 from rapid.definitions.pipeline.models import PipelineRegistry
@@ -39,6 +40,7 @@ from rapid.job_queue.redis_operation import (
     read_newest_id,
     to_json,
 )
+from rapid.stores.changes.models import CannotUndoError, get_receipt
 
 MAX_ATTEMPTS = 50
 """Maximum number of attempts of a change while others are changing the state at the same time."""
@@ -91,7 +93,14 @@ class ControlCommands:
 
     @operation
     def change(
-        self, patch: Mapping[str, Any], *, by: str, door: str, reason: str = "", expected_version: int | None = None
+        self,
+        patch: Mapping[str, Any],
+        *,
+        by: str,
+        door: str,
+        reason: str = "",
+        expected_version: int | None = None,
+        undoes: int | None = None,
     ) -> RedisOperation[ControlDocument]:
         """Change fields from the next exposure on.
 
@@ -103,6 +112,8 @@ class ControlCommands:
             For the audit log: the author, the source (cli, http, display, redis, rubintv or head), and the reason.
         expected_version
             The version that the change was made for; any if None.
+        undoes
+            For the audit log: the version that it undoes.
 
         Returns
         -------
@@ -137,14 +148,16 @@ class ControlCommands:
                 raise
             changes = changed_fields(document.state.model_dump(mode="json"), state.model_dump(mode="json"))
             if not changes:
+                get_receipt().outcome = "Nothing has changed."
                 return document
+            after = {path: new for path, (_, new) in changes.items()}
             entry = {
                 "changed_by": by,
                 "door": door,
                 "reason": reason,
                 "before": {path: old for path, (old, _) in changes.items()},
-                "after": {path: new for path, (_, new) in changes.items()},
-            }
+                "after": after,
+            } | ({} if undoes is None else {"undoes": undoes})
             stored_state = state.model_dump(mode="json")
             outcome, version, now_ms = yield self._fcall(
                 "control_change",
@@ -163,10 +176,26 @@ class ControlCommands:
                     field=CWFS_PIPELINES_FIELD,
                 )
             if outcome == b"changed":
+                receipt = get_receipt()
+                receipt.change_id, receipt.outcome = f"{ID_PREFIX}{version}", describe_fields(after)
                 return ControlDocument(version=version, state=state, changed_by=by, changed_ms=now_ms, reason=reason)
         raise VersionChangedError(
             f"the control state has changed: it is at version {document.version}", version=document.version
         )
+
+    @operation
+    def undo(self, version: int, *, by: str, door: str, reason: str = "") -> RedisOperation[ControlDocument]:
+        """Give the fields of a change their former values. Raises as `change` and `make_undo_patch` do."""
+        history = yield from ControlCommands.history(self, MAX_LOG_ENTRIES)
+        patch, reason = make_undo_patch(version, history), reason or f"undo of version {version}"
+        try:
+            document = yield from ControlCommands.change(
+                self, patch, by=by, door=door, reason=reason, expected_version=history[0].version, undoes=version
+            )
+        except ConfigurationError as error:
+            raise CannotUndoError(f"This change cannot be undone, because of {error.message}") from error
+        get_receipt().outcome = f"Undone. {get_receipt().outcome}"
+        return document
 
     @operation
     def history(self, limit: int = 50) -> RedisOperation[list[ControlChange]]:

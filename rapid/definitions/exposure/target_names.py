@@ -2,9 +2,11 @@
 
 import re
 import unicodedata
+from collections.abc import Iterable
 from functools import lru_cache
 
 _WORD = re.compile(r"(?P<letters>[^\W\d_]+)|0*(?P<number>\d+(?:\.\d+)?)|(?P<sign>\+|(?<=\d[ _,])-(?=\d))")
+_NOT_IN_NUMBER = r"(?!(?<=\d)\d)"
 
 
 @lru_cache(maxsize=4096)
@@ -27,3 +29,24 @@ def normalise_target(name: str | None) -> str:
         separator = "-" if (word["number"] or word["sign"] == "-") and key[-1:].isdigit() else ""
         key += separator + (word["letters"] or word["number"] or word["sign"])
     return re.sub(r"^messier(?=\d)", "m", key)
+
+
+def select_targets(text: str, names: Iterable[str | None]) -> set[str]:
+    """Return the keys of those of some names that a filter selects.
+
+    ``|`` separates alternatives, and a leading ``!`` selects the others. An alternative that is a whole name selects it
+    in all its spellings, and no other. Otherwise it selects the names that contain it, but never a part of a number.
+
+    Examples
+    --------
+    >>> names = ["M8", "M 80", "M 83", "Veil East", "Veil West"]
+    >>> [sorted(select_targets(text, names)) for text in ("M 8|m80", "veil", "!M", "M 8")]
+    [['m8', 'm80'], ['veileast', 'veilwest'], ['veileast', 'veilwest'], ['m8']]
+    >>> select_targets("M 8", ["M 83"])
+    set()
+    """
+    keys, text, selected = set(map(normalise_target, names)), text.strip(), set[str]()
+    for wanted in filter(None, map(normalise_target, text.removeprefix("!").split("|"))):
+        part = re.compile(_NOT_IN_NUMBER + re.escape(wanted) + _NOT_IN_NUMBER)
+        selected |= {wanted} & keys or set(filter(part.search, keys))
+    return keys - selected if text.startswith("!") else selected

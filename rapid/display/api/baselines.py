@@ -43,7 +43,7 @@ def baseline_routes(reader: EventReader) -> APIRouter:
     @router.get("/api/baselines", summary="What the verdict has learned")
     async def baselines(
         target: Annotated[
-            str, Query(max_length=MAX_NAME_LENGTH, description="List only the fields whose target contains this text.")
+            str, Query(max_length=MAX_NAME_LENGTH, description="A name or a part of it; `|` separates alternatives.")
         ] = "",
     ) -> Learned:
         """Return the usual values of each filter, the clear level of each field, and what has been forgotten."""

@@ -13,13 +13,15 @@ from rapid.base.http.error_responses import (
     ConflictError,
     PreconditionFailedError,
 )
-from rapid.coordination.control.models import ControlChange, ControlDocument
+from rapid.coordination.control.models import ControlChange, ControlDocument, ControlState
 from rapid.coordination.control.rules import MAX_REASON_LENGTH
 from rapid.coordination.control.store import MAX_LOG_ENTRIES, AsyncControlStore, VersionChangedError
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.patterns import PatternError, describe_patterns, parse_pattern
 from rapid.documents import NoExtraFieldsModel
 from rapid.errors import BadRequestError, ConfigurationError, NotFoundError
+from rapid.head.decide import list_shedding_steps
+from rapid.stores.changes.models import get_receipt
 
 DEFAULT_SOURCE = "http"
 
@@ -48,6 +50,7 @@ class PatternPreview(BaseModel):
     phase: int = Field(description="A pattern may alternate between sets of detectors; this is the index of the set.")
     phases: int = Field(description="Number of sets of detectors between which it alternates.")
     detectors: list[int] = Field(description="Numbers of the detectors that this phase selects.")
+    shedding: str = Field(description="A sentence on how load shedding may override it; empty if it cannot.")
 
 
 class PatternDescription(BaseModel):
@@ -75,6 +78,14 @@ def _list_patterns(camera: Camera, saved_patterns: Mapping[str, str]) -> list[Pa
             pattern.same_as = first_names.get(phases)
             first_names.setdefault(phases, pattern.name)
     return patterns
+
+
+def _describe_shedding(state: ControlState, camera: Camera, phase: int = 0) -> str:
+    _, *steps = list_shedding_steps(state, camera, phase)
+    if not (steps and state.shedding.enabled):
+        return ""
+    counts = ", then ".join(str(len(detectors)) for _, detectors in steps)
+    return f"If the workers fall behind, load shedding reduces the number of CCDs to {counts}."
 
 
 @asynccontextmanager
@@ -149,6 +160,8 @@ def control_routes(store: AsyncControlStore) -> APIRouter:
             document = await store.change(
                 patch, by=principal.name, door=source or DEFAULT_SOURCE, reason=reason, expected_version=version
             )
+        if "pattern" in patch:
+            get_receipt().add_remark(_describe_shedding(document.state, store.camera))
         return _set_etag(response, document)
 
     @router.post("/api/control/patterns/{name}", summary="Save a pattern by name")
@@ -191,7 +204,8 @@ def control_routes(store: AsyncControlStore) -> APIRouter:
         phase: Annotated[int, Query(ge=0, le=1_000_000, description="Which phase of it.")] = 0,
     ) -> list[PatternDescription] | PatternPreview:
         """Return the detectors that an expression selects; without one, every built-in and saved pattern."""
-        saved_patterns = (await store.read()).state.patterns
+        state = (await store.read()).state
+        saved_patterns = state.patterns
         if expression is None:
             return _list_patterns(store.camera, saved_patterns)
         try:
@@ -201,6 +215,7 @@ def control_routes(store: AsyncControlStore) -> APIRouter:
                 phase=phase,
                 phases=pattern.phases(store.camera, saved_patterns),
                 detectors=sorted(pattern.detectors(store.camera, phase, saved_patterns)),
+                shedding=_describe_shedding(state.model_copy(update={"pattern": expression}), store.camera, phase),
             )
         except PatternError as error:
             raise BadRequestError("expression", error.message.removeprefix(f"{error.field}: ")) from error

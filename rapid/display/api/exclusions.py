@@ -1,6 +1,7 @@
 """HTTP routes to exclude detectors and amplifiers from processing. Changes require an access token."""
 
 import asyncio
+from collections.abc import Mapping
 from datetime import datetime
 from typing import Annotated
 
@@ -21,6 +22,7 @@ from rapid.stores.exclusions.models import MAX_REASON_LENGTH, Exclusion
 from rapid.stores.exclusions.store import ExclusionStore
 
 ExclusionId = Annotated[int, Path(gt=0, le=2**53, description="Exclusion id.")]
+Validity = Annotated[str | None, Query(max_length=64, description="As in a new exclusion.")]
 
 
 class ExclusionView(Exclusion):
@@ -34,6 +36,7 @@ class ExclusionGroup(BaseModel):
 
     name: str
     ids: list[int]
+    change: int | None = Field(default=None, description="The id of its last change, if that can be undone.")
 
 
 class ExclusionList(BaseModel):
@@ -69,14 +72,18 @@ def exclusion_routes(reader: EventReader) -> APIRouter:
         header_values = reader.night.view(newest_exposure).info if newest_exposure is not None else {}
         return find_next_exposure_start(StoredMetadata(header_values).begin, now=now)
 
-    def make_view(exclusions: list[Exclusion], now: datetime) -> ExclusionList:
+    def make_view(
+        exclusions: list[Exclusion], now: datetime, changes: Mapping[int, int] | None = None
+    ) -> ExclusionList:
         begin = get_next_exposure_start(now)
         views = [
             ExclusionView(**record.model_dump(), is_active=record.covers(begin) or record.covers(now))
             for record in exclusions
         ]
         groups = [
-            ExclusionGroup(name=name_group(group), ids=[record.id for record in group])
+            ExclusionGroup(
+                name=name_group(group), ids=[record.id for record in group], change=(changes or {}).get(group[0].id)
+            )
             for group in group_exclusions(exclusions)
         ]
         return ExclusionList(next_exposure=begin, exclusions=views, groups=groups)
@@ -107,7 +114,18 @@ def exclusion_routes(reader: EventReader) -> APIRouter:
                 lambda: store.list_unexpired(camera.name, get_next_exposure_start(now))
             )
             records = [record for record in records if detector is None or record.detector == detector]
-        return make_view(records, now)
+        changes = await reader.query_results(lambda: store.find_last_changes(store.table, [one.id for one in records]))
+        return make_view(records, now, changes)
+
+    def parse_period(valid_from: str | None, valid_to: str | None, now: datetime) -> tuple[datetime, datetime | None]:
+        begin = parse_validity_time(valid_from, "valid_from") if valid_from else get_next_exposure_start(now)
+        return begin, parse_validity_time(valid_to, "valid_to", is_end=True) if valid_to else None
+
+    @router.get("/api/exclusions/reach", summary="The processed exposures that an exclusion would cover")
+    async def reach(valid_from: Validity = None, valid_to: Validity = None) -> str:
+        """Return a sentence with their number; it is empty if there are none. Nothing is stored."""
+        period = parse_period(valid_from, valid_to, utc_now())
+        return await reader.query_results(lambda: store.describe_reach(camera.name, *period))
 
     @router.get("/api/exclusions/{exclusion_id}", summary="One exclusion")
     async def exclusion(exclusion_id: ExclusionId) -> ExclusionView:
@@ -120,12 +138,7 @@ def exclusion_routes(reader: EventReader) -> APIRouter:
         """Exclude the given detectors and amplifiers atomically, by default from the next exposure on."""
         now = utc_now()
         targets = parse_targets(request.targets, camera)
-        begin = (
-            parse_validity_time(request.valid_from, "valid_from")
-            if request.valid_from
-            else get_next_exposure_start(now)
-        )
-        end = parse_validity_time(request.valid_to, "valid_to", is_end=True) if request.valid_to else None
+        begin, end = parse_period(request.valid_from, request.valid_to, now)
         new_exclusions = await asyncio.to_thread(
             store.exclude,
             camera.name,

@@ -4,7 +4,7 @@ import asyncio
 from collections.abc import Callable
 from contextlib import suppress
 from functools import partial
-from typing import Annotated
+from typing import Annotated, Any
 
 from fastapi import APIRouter, Path, Query, Response
 from pydantic import BaseModel, Field
@@ -20,13 +20,17 @@ from rapid.display.api.query_checks import check_exposures
 from rapid.display.api.routes import DayObs, ExposureId
 from rapid.display.live.archive import NightArchive
 from rapid.documents import NoExtraFieldsModel
-from rapid.errors import BadRequestError, NotFoundError, RefusedError
+from rapid.errors import BadRequestError, NotFoundError
 from rapid.job_queue.models import EventKind
+from rapid.stores.changes.models import get_receipt
 from rapid.stores.nightlog.export import as_csv
 from rapid.stores.nightlog.models import MAX_TEXT_LENGTH, Flag, LogEntry, collect_flags, group_notes
 from rapid.stores.nightlog.night import name_entries
-from rapid.stores.nightlog.opinions import decide_grades, read_opinions
+from rapid.stores.nightlog.opinions import decide_grades, describe_overruling, read_opinions
 from rapid.stores.nightlog.store import NightLog
+
+MAX_EXPOSURES = 1000
+"""Number of exposures that one note may be about."""
 
 EntryId = Annotated[int, Path(gt=0, le=2**53, description="Entry id.")]
 IncludeHistory = Annotated[bool, Query(description="Include retracted and replaced entries.")]
@@ -48,10 +52,13 @@ class NightLogView(BaseModel):
 
 
 class LogRequest(NoExtraFieldsModel):
-    """A new entry: a comment, a flag, or both, on an exposure or a night."""
+    """A new entry: a comment, a flag, or both, on some exposures or a night."""
 
     exposure_id: Annotated[int | None, AS_EXPOSURE] = Field(
         default=None, gt=0, le=2**53, description="Exposure of the entry."
+    )
+    exposure_ids: list[Annotated[int, AS_EXPOSURE, Field(gt=0, le=2**53)]] = Field(
+        default_factory=list, max_length=MAX_EXPOSURES, description="Several exposures, which all get the note or none."
     )
     day_obs: Annotated[int | None, AS_DAY] = Field(
         default=None, ge=19900101, le=99991231, description="Night of the entry, if it is not on an exposure."
@@ -105,30 +112,25 @@ def log_routes(archive: NightArchive, known_exposures: ExposureLookup) -> APIRou
             day_obs=day_obs, entries=entries, notes=notes, flags=collect_flags(entries), verdicts=grades
         )
 
-    def list_other_ids(entry_id: int) -> list[int]:
-        """Return the ids of the other entries in the note of an entry."""
-        entries = store.entries(camera, day_obs=store.get(camera, entry_id).day_obs, history=True)
-        note_ids = ([entry.id for entry in note.entries] for note in group_notes(entries))
-        return [other_id for ids in note_ids if entry_id in ids for other_id in ids if other_id != entry_id]
-
-    async def change_entries(
-        change: Callable[[int], LogEntry], entry_id: int, action: str, *, whole_note: bool
-    ) -> LogEntry:
+    async def change_entries(change: Callable[[], LogEntry], action: str, *, whole_note: bool) -> LogEntry:
         """Change an entry, or its whole note, and return what has become of that entry."""
-
-        def change_all() -> list[LogEntry]:
-            changed = []
-            for other_id in list_other_ids(entry_id) if whole_note else ():
-                with suppress(RefusedError):  # Somebody has changed or overruled this one meanwhile.
-                    changed.append(change(other_id))
-            return [*changed, change(entry_id)]  # It comes last, so that a request can be repeated after an outage.
-
-        *others, entry = await asyncio.to_thread(change_all)
-        if others:  # Pages reload the grades of all exposures after this event, which flags may have changed.
+        entry = await asyncio.to_thread(change)
+        if whole_note:  # Pages reload the grades of all exposures after this event, which flags may have changed.
             await reader.announce(EventKind.LOG_CHANGED, "log", {"what": "graded", "day_obs": entry.day_obs})
         else:
             await announce_change(entry, action)
         return entry
+
+    async def read_computed_grades(request: LogRequest, exposure_ids: list[int]) -> dict[int, Judgement | None]:
+        """Check that some exposures exist, and return their computed grades if the request grades them."""
+        if not request.force:
+            requested = [(str(exposure_id), (exposure_id,)) for exposure_id in exposure_ids]
+            await check_exposures(reader, known_exposures, requested, field="exposure_id")
+        grades: dict[int, Judgement | None] = dict.fromkeys(exposure_ids)
+        for exposure_id in exposure_ids if request.verdict else ():
+            with suppress(NotFoundError):
+                grades[exposure_id] = await archive.judgement(exposure_id)
+        return grades
 
     @router.get("/api/log/{day_obs}", summary="The night log")
     async def night_log(day_obs: DayObs, history: IncludeHistory = False) -> NightLogView:
@@ -152,50 +154,50 @@ def log_routes(archive: NightArchive, known_exposures: ExposureLookup) -> APIRou
 
     @router.post("/api/log", status_code=201, summary="Write a comment, set a flag")
     async def write(request: LogRequest, user: Author) -> LogEntry:
-        """Write an entry; it appears on every open page."""
-        day_obs = exposure_id_to_day_obs(request.exposure_id) if request.exposure_id is not None else request.day_obs
-        if day_obs is None:
+        """Write an entry, or one for each of several exposures, and return the first. It appears on every open page."""
+        exposure_ids = sorted({*request.exposure_ids, *filter(None, [request.exposure_id])})
+        nights = set(map(exposure_id_to_day_obs, exposure_ids)) or set(filter(None, [request.day_obs]))
+        if not nights:
             raise BadRequestError("exposure_id", "is missing; specify an exposure, or specify a night with day_obs")
-        if request.day_obs not in {None, day_obs}:
-            raise BadRequestError("day_obs", f"exposure {request.exposure_id} belongs to {day_obs}")
-        if request.exposure_id is not None and not request.force:
-            requested_exposures = [(str(request.exposure_id), (request.exposure_id,))]
-            await check_exposures(reader, known_exposures, requested_exposures, field="exposure_id")
-        computed_grade = None
-        if request.verdict is not None and request.exposure_id is not None:
-            with suppress(NotFoundError):
-                computed_grade = await archive.judgement(request.exposure_id)
-        entry = await asyncio.to_thread(
-            store.write,
-            camera,
-            day_obs,
-            author=name_observer(user),
-            now=utc_now(),
-            text=request.text,
-            exposure_id=request.exposure_id,
-            flag=request.flag,
-            verdict=request.verdict,
-            judged=computed_grade,
-            replaces=request.replaces,
-        )
-        await announce_change(entry, "replaced" if request.replaces else "written")
+        for exposure_id in exposure_ids:
+            if request.day_obs not in {None, day_obs := exposure_id_to_day_obs(exposure_id)}:
+                raise BadRequestError("day_obs", f"exposure {exposure_id} belongs to {day_obs}")
+        if request.replaces and len(exposure_ids) > 1:
+            raise BadRequestError("replaces", "applies only to an entry on one exposure")
+
+        computed = await read_computed_grades(request, exposure_ids)
+        content: dict[str, Any] = request.model_dump(include={"text", "flag", "verdict"})
+        content |= {"author": name_observer(user), "now": utc_now()}
+        if len(computed) > 1:
+            first_id, *_ = await asyncio.to_thread(store.write_note, camera, computed, **content)
+            for day_obs in sorted(nights):
+                await reader.announce(EventKind.LOG_CHANGED, "log", {"what": "graded", "day_obs": day_obs})
+            entry = await asyncio.to_thread(store.get, camera, first_id)
+        else:
+            content["exposure_id"], content["judged"] = next(iter(computed.items()), (None, None))
+            entry = await asyncio.to_thread(store.write, camera, min(nights), replaces=request.replaces, **content)
+            await announce_change(entry, "replaced" if request.replaces else "written")
+        if request.verdict:
+            get_receipt().add_remark(await asyncio.to_thread(describe_overruling, results, camera, computed))
         return entry
 
     @router.patch("/api/log/{entry_id}", summary="Edit an entry")
     async def edit(entry_id: EntryId, request: EditRequest, user: Author, whole_note: WholeNote = False) -> LogEntry:
-        """Replace an entry by one with another text. The earlier text stays in the history."""
-        change = partial(store.edit, camera, text=request.text, author=name_observer(user), now=utc_now())
-        return await change_entries(change, entry_id, "replaced", whole_note=whole_note)
+        """Change the text of an entry. It keeps its author and time, and the earlier text stays in the history."""
+        author, now = name_observer(user), utc_now()
+        change = partial(store.edit, camera, entry_id, text=request.text, author=author, now=now, whole_note=whole_note)
+        return await change_entries(change, "replaced", whole_note=whole_note)
 
     @router.post("/api/log/{entry_id}/restoration", status_code=201, summary="Restore a retracted entry")
-    async def restore(entry_id: EntryId, _: Author, whole_note: WholeNote = False) -> LogEntry:
-        """Write a retracted entry again, with its author and time."""
-        return await change_entries(partial(store.restore, camera), entry_id, "written", whole_note=whole_note)
+    async def restore(entry_id: EntryId, user: Author, whole_note: WholeNote = False) -> LogEntry:
+        """Put a retracted entry back in force, with its author and time."""
+        change = partial(store.restore, camera, entry_id, by=name_observer(user), now=utc_now(), whole_note=whole_note)
+        return await change_entries(change, "written", whole_note=whole_note)
 
     @router.delete("/api/log/{entry_id}", summary="Retract an entry")
     async def retract(entry_id: EntryId, user: Author, whole_note: WholeNote = False) -> LogEntry:
         """Retract an entry. It stays in the history, with the user who retracted it."""
-        change = partial(store.retract, camera, by=name_observer(user), now=utc_now())
-        return await change_entries(change, entry_id, "retracted", whole_note=whole_note)
+        change = partial(store.retract, camera, entry_id, by=name_observer(user), now=utc_now(), whole_note=whole_note)
+        return await change_entries(change, "retracted", whole_note=whole_note)
 
     return router

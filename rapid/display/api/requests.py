@@ -24,7 +24,6 @@ from rapid.coordination.requests.archive import RequestArchive
 from rapid.coordination.requests.checks import check_spec
 from rapid.coordination.requests.exposure_names import read_named_request
 from rapid.coordination.requests.models import (
-    CLIENT_KEY_PATTERN,
     REQUEST_ID_PATTERN,
     RequestChange,
     RequestRecord,
@@ -35,6 +34,7 @@ from rapid.coordination.requests.models import (
 from rapid.coordination.requests.store import AsyncRequestQueue
 from rapid.definitions.pipeline.store import default_pipeline_registry
 from rapid.display.api.waiters import WaitingClients
+from rapid.display.repeated_changes import digest_key
 from rapid.errors import BadRequestError, NotFoundError, RapidError
 from rapid.stores.results.store import ResultsStore
 
@@ -122,10 +122,7 @@ def request_routes(
         principal: Author,
         idempotency_key: Annotated[
             str | None,
-            Header(
-                pattern=CLIENT_KEY_PATTERN,
-                description="As client_key: a second request with the same key returns the first one.",
-            ),
+            Header(description="As client_key, but for this user alone: a repeated request returns the first one."),
         ] = None,
     ) -> Any:
         """Return the accepted request and its address."""
@@ -133,7 +130,8 @@ def request_routes(
             spec = await asyncio.to_thread(read_named_request, await request.body(), results, control.camera.name)
             if spec.client_key is None:
                 # If Redis's reply is lost, the submission is retried. The key lets the head detect the duplicate.
-                spec = spec.model_copy(update={"client_key": idempotency_key or f"auto-{uuid.uuid4().hex}"})
+                key = digest_key(principal.name, idempotency_key) if idempotency_key else uuid.uuid4().hex
+                spec = spec.model_copy(update={"client_key": f"auto-{key}"})
             await check_request(spec, control)
             record = await post_and_wait(request_queue, spec, by=principal.name, source="http")
         except BadRequestError:

@@ -1,6 +1,8 @@
 """HTTP routes for the review of a night: grades for many exposures at once, and the observers' limits."""
 
 import asyncio
+from collections.abc import Callable
+from functools import partial
 from typing import Annotated, Literal
 
 from fastapi import APIRouter, Path
@@ -14,15 +16,20 @@ from rapid.display.api.routes import DayObs
 from rapid.display.live.archive import NightArchive
 from rapid.display.live.summaries import read_stored_summaries, wait_for_hindsight
 from rapid.documents import NoExtraFieldsModel
-from rapid.errors import BadRequestError
+from rapid.errors import BadRequestError, NotFoundError
 from rapid.job_queue.models import EventKind
+from rapid.reports.limit_reach import LimitReach, describe_reach, list_new_limits
 from rapid.reports.limit_trials import LimitTrial, LimitTrials, list_unexplained_overrides
+from rapid.stores.changes.models import get_receipt
 from rapid.stores.nightlog.models import MAX_TEXT_LENGTH
+from rapid.stores.nightlog.opinions import describe_overruling
 from rapid.stores.nightlog.store import NightLog
-from rapid.stores.results.observer_limits import OBSERVERS_QUANTITIES, ObserverLimit, ObserverLimitStore
+from rapid.stores.results.observer_limits import OBSERVERS_QUANTITIES, ObserverLimit, ObserverLimitStore, StoredLimit
 
 Ids = Annotated[list[Annotated[int, Field(gt=0, le=2**53)]], Field(min_length=1, max_length=20_000)]
 Limit = Annotated[float, Field(ge=1e-4, le=1e6, description="In the unit of the check; the FWHM is at the zenith.")]
+LimitId = Annotated[int, Path(gt=0, le=2**53)]
+LimitsEdit = Callable[[list[StoredLimit]], list[StoredLimit]]
 
 
 class GradeRequest(NoExtraFieldsModel):
@@ -78,13 +85,14 @@ def review_routes(archive: NightArchive) -> APIRouter:
 
     @router.post("/grades", status_code=201, summary="Grade several exposures")
     async def grade(day_obs: DayObs, request: GradeRequest, user: Author) -> LogEntryIds:
-        """Write an entry for each exposure into the night log. Send the response to `retractions` to undo this."""
+        """Write an entry for each exposure into the night log. Either all get the grade, or none."""
         computed = await archive.read_shown_grades(day_obs, request.exposure_ids)
         author, now = name_observer(user), utc_now()
         entry_ids = await asyncio.to_thread(
             log.grade, camera, computed, request.verdict, author=author, now=now, text=request.text
         )
         await announce("graded", day_obs)
+        get_receipt().add_remark(await asyncio.to_thread(describe_overruling, results, camera, computed))
         return LogEntryIds(entry_ids=entry_ids)
 
     @router.post("/retractions", status_code=204, summary="Retract several entries")
@@ -110,16 +118,42 @@ def review_routes(archive: NightArchive) -> APIRouter:
         trials = await open_trials(day_obs)
         return await reader.query_results(lambda: trials.try_limit(requirement, limit))
 
+    async def find_reach(day_obs: int, quantity: LimitedQuantity, edit: LimitsEdit) -> LimitReach:
+        before = await reader.query_results(lambda: limits.list_limits(camera))
+        nights = await reader.query_results(lambda: results.list_days(camera))
+        n_changed = {}
+        for night, limit in list_new_limits(before, edit(before), quantity, nights).items():
+            trials = await open_trials(night)
+            n_changed[night] = len(await reader.query_results(partial(trials.list_changes, quantity, limit)))
+        return describe_reach(n_changed, day_obs)
+
+    @router.get("/limits/reach", summary="The nights that a new limit would change")
+    async def reach_of_new_limit(day_obs: DayObs, requirement: LimitedQuantity, limit: Limit) -> LimitReach:
+        """Count the grades that would change in every night up to the next limit. Nothing is stored."""
+        LimitRequest(requirement=requirement, limit=limit).check()
+        new = StoredLimit(
+            id=2**53, requirement=requirement, value=limit, day_obs=day_obs, author="", created_at=utc_now()
+        )
+        return await find_reach(day_obs, requirement, lambda stored: [*stored, new])
+
+    @router.get("/limits/{limit_id}/reach", summary="The nights that removing a limit would change")
+    async def reach_of_removal(day_obs: DayObs, limit_id: LimitId) -> LimitReach:
+        """Count the grades that would change in every night of the limit. Nothing is stored."""
+        by_id = {limit.id: limit for limit in await reader.query_results(lambda: limits.list_limits(camera))}
+        if (removed := by_id.get(limit_id)) is None:
+            raise NotFoundError("limit", limit_id, owner=camera)
+        return await find_reach(day_obs, removed.requirement, lambda stored: [one for one in stored if one != removed])
+
     @router.post("/limits", status_code=204, summary="Accept a limit")
     async def accept(day_obs: DayObs, request: LimitRequest, user: Author) -> None:
-        """Apply a limit to this night and to all later ones. An exposure beyond it is Bad."""
+        """Apply a limit to this night and the later ones, until the next limit. An exposure beyond it is Bad."""
         author, now = name_observer(user), utc_now()
         await asyncio.to_thread(limits.accept, camera, day_obs, *request.check(), author=author, now=now)
         await announce("limit", day_obs)
 
     @router.delete("/limits/{limit_id}", status_code=204, summary="Remove a limit")
-    async def remove(day_obs: DayObs, limit_id: Annotated[int, Path(gt=0, le=2**53)], user: Author) -> None:
-        """Remove an accepted limit from all nights."""
+    async def remove(day_obs: DayObs, limit_id: LimitId, user: Author) -> None:
+        """Remove an accepted limit. In its nights, the limit before it applies, if there is one."""
         await asyncio.to_thread(limits.remove, camera, limit_id, by=name_observer(user), now=utc_now())
         await announce("limit", day_obs)
 

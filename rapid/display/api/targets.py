@@ -2,16 +2,18 @@
 
 import asyncio
 from concurrent.futures import Future
-from typing import Annotated
+from typing import Annotated, Literal
 
 from fastapi import APIRouter, Query
 
 from payloads.night.season import Season, add_up_season
 from payloads.night.targets import CountedExposure
 from rapid.base.http.fair_queue import release_slot
-from rapid.definitions.exposure.target_names import normalise_target
+from rapid.definitions.exposure.identifier_fields import AS_DAY
+from rapid.definitions.exposure.stored_metadata import StoredMetadata
+from rapid.definitions.exposure.target_names import normalise_target, select_targets
 from rapid.display.live.reader import EventReader
-from rapid.display.live.summaries import PAGE_TIMEOUT_S, wait_for_settling
+from rapid.display.live.summaries import PAGE_TIMEOUT_S, read_stored_summaries, wait_for_settling
 from rapid.reports.keepers import GradedNight
 
 
@@ -47,5 +49,18 @@ def target_routes(reader: EventReader) -> APIRouter:
     async def target_key(name: Annotated[str, Query(max_length=200)]) -> str:
         """Return the key that all spellings of a name share. A night's rows have theirs in `target_keys`."""
         return normalise_target(name)
+
+    @router.get("/api/targets/selection", summary="The targets of a night that a filter selects")
+    async def selection(
+        day_obs: Annotated[int, Query(ge=19900101, le=99991231), AS_DAY],
+        text: Annotated[str, Query(max_length=200, description="A name or a part of it, with `|` and `!`.")],
+        column: Literal["object_name", "program"] = "object_name",
+    ) -> list[str]:
+        """Return their keys. A night's rows have theirs in `target_keys`."""
+        if day_obs == reader.night.day_obs:
+            infos = [exposure.main_batch.info for exposure in reader.night.exposures.values()]
+        else:
+            infos = [summary.info for summary in await read_stored_summaries(reader, day_obs)]
+        return sorted(select_targets(text, (getattr(StoredMetadata(info), column) for info in infos)))
 
     return router

@@ -71,6 +71,7 @@ class SummaryReviser:
             features=features,
             camera=self._camera,
             stores_features=False,
+            limits_as_of=summary.gathered_at,
         )
         draft.metrics |= star_focus
         add_recognised_sweep(draft, self._results)

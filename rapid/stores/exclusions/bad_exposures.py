@@ -13,7 +13,11 @@ import sqlalchemy as sa
 from pydantic import Field
 
 from rapid.base.runtime.iterables import drop_repeats
+from rapid.base.text.plurals import pluralize
 from rapid.documents import FrozenModel
+from rapid.errors import NotFoundError
+from rapid.stores.changes.journal import ChangeRecorder
+from rapid.stores.changes.soft_delete import SoftDeleteStore
 from rapid.stores.exclusions.decide import check_reason
 from rapid.stores.exclusions.models import (
     MAX_NAME_LENGTH,
@@ -26,17 +30,11 @@ from rapid.stores.exclusions.models import (
 from rapid.stores.results import schema
 from rapid.stores.results.due_schema import mark_exposures
 from rapid.stores.results.sql import (
-    SqlStore,
-    add_row,
     match_night,
     match_values,
     row_to_fields,
     to_naive_utc,
-    with_naive_times,
 )
-
-BAD_EXPOSURE_LOCK = 0x62616465
-"""PostgreSQL advisory lock ("bade" in ASCII): nothing may be added between the search for duplicates and the insert."""
 
 ALL_DETECTORS = -1
 """The detector number that stands for all detectors."""
@@ -79,33 +77,15 @@ class ExcludedExposure(FrozenModel):
         return self.ended_at is None
 
 
-class SoftDeleteStore(SqlStore):
-    """Base class for exclusions and their rules: rows are never deleted, but marked as ended, with a user and a reason."""
-
-    def _end(self, table: sa.Table, *conditions: Any, by: str, now: datetime, reason: str) -> int:
-        """Mark the active rows that meet the conditions as ended; return how many there were."""
-        reason = check_reason(reason) if reason.strip() else ""
-        end = {"ended_by": by[:MAX_NAME_LENGTH], "ended_at": to_naive_utc(now), "end_reason": reason or None}
-        active = (*conditions, table.c.ended_at.is_(None))
-        with self._begin(f"cannot write {table.name}") as connection:
-            for row in connection.execute(sa.select(table).where(*active)).all():
-                self._mark_nights(connection, row._asdict())
-            return connection.execute(table.update().where(*active).values(end)).rowcount
-
-    def _add_entry(self, table: sa.Table, camera: str, author: str, now: datetime, **values: Any) -> int:
-        """Add a row with its author and time, and return its id."""
-        values |= {"camera": camera, "author": author[:MAX_NAME_LENGTH], "created_at": now}
-        row = with_naive_times(values)
-        with self._begin(f"cannot write {table.name}") as connection:
-            self._mark_nights(connection, row)
-            return add_row(connection, table, row)
-
-    def _mark_nights(self, connection: sa.Connection, row: Mapping[str, Any]) -> None:
-        """Mark the nights whose grades depend on a row that is added or ended. By default, there are none."""
-
-
 class BadExposureStore(SoftDeleteStore):
     """Exposures excluded from builds, in the results store."""
+
+    table = schema.exposure_exclusion
+
+    def _check_revival(self, connection: sa.Connection, row: sa.Row[Any]) -> None:
+        in_force = sa.select(self.table).filter_by(camera=row.camera, exposure=row.exposure, ended_at=None)
+        if other := connection.execute(in_force.filter_by(detector=row.detector)).first():
+            raise _make_duplicate_error(_row_to_exclusion(other))
 
     def _mark_nights(self, connection: sa.Connection, row: Mapping[str, Any]) -> None:
         if row["detector"] == ALL_DETECTORS:
@@ -154,12 +134,25 @@ class BadExposureStore(SoftDeleteStore):
             for exposure in exposure_ids
             for detector in detectors
         ]
-        return self._add(camera, rows, refuse_duplicates=True)
+        with self._record(camera, author, now) as change:
+            new_ids = self._add(change, camera, rows, refuse_duplicates=True)
+            scope = f", for {pluralize(targets, 'CCD')}" if targets else ""
+            change.description = (
+                f"Excluded {pluralize(len(new_ids) if not targets else exposure_ids, 'exposure')}{scope}."
+            )
+        return self.list_by_id(camera, new_ids)
 
     def add_matches(
-        self, camera: str, rule: int, matches: Iterable[tuple[int, int, str, str]], *, author: str, now: datetime
-    ) -> list[ExcludedExposure]:
-        """Exclude what a rule has found; existing exclusions stay as they are.
+        self,
+        change: ChangeRecorder,
+        camera: str,
+        rule: int,
+        matches: Iterable[tuple[int, int, str, str]],
+        *,
+        author: str,
+        now: datetime,
+    ) -> list[int]:
+        """Exclude what a rule has found, and return the ids of the new exclusions; existing ones stay as they are.
 
         If a user has undone a detector's exclusion by the same rule, it is not excluded again.
 
@@ -172,57 +165,57 @@ class BadExposureStore(SoftDeleteStore):
             _make_row(camera, exposure, (detector, name), reason, author, now) | {"rule": rule}
             for exposure, detector, name, reason in matches
         ]
-        return self._add(camera, rows, refuse_duplicates=False)
+        return self._add(change, camera, rows, refuse_duplicates=False)
 
-    def _add(self, camera: str, rows: list[dict[str, Any]], *, refuse_duplicates: bool) -> list[ExcludedExposure]:
-        if not rows:
-            return []
-        with self._begin("cannot write exclusion") as connection:
-            self._lock(connection, BAD_EXPOSURE_LOCK)
-            table = sa.select(schema.exposure_exclusion)
-            ids = {row["exposure"] for row in rows}
-            stored = connection.execute(
-                table.where(_COLUMNS.camera == camera, _COLUMNS.exposure.in_(ids)).order_by(_COLUMNS.id)
-            )
-            existing = [_row_to_exclusion(row) for row in stored]
-            new_ids, first_duplicate = [], None
-            for row in rows:
-                duplicate = next((other for other in existing if _is_duplicate(other, row)), None)
-                if duplicate is None:
-                    new_ids.append(add_row(connection, schema.exposure_exclusion, row))
-                    self._mark_nights(connection, row)
-                first_duplicate = first_duplicate or duplicate
-            if refuse_duplicates and not new_ids and first_duplicate is not None:
-                raise ExcludedAlreadyError(
-                    f"{first_duplicate.name} is excluded already: {first_duplicate.description}",
-                    exclusion=first_duplicate.id,
-                    field="exposures",
-                )
-        return self._list_matching(_COLUMNS.camera == camera, _COLUMNS.id.in_(new_ids))
+    def _add(
+        self, change: ChangeRecorder, camera: str, rows: list[dict[str, Any]], *, refuse_duplicates: bool
+    ) -> list[int]:
+        of_exposures = _COLUMNS.exposure.in_({row["exposure"] for row in rows})
+        query = sa.select(self.table).where(_COLUMNS.camera == camera, of_exposures).order_by(_COLUMNS.id)
+        existing = [_row_to_exclusion(row) for row in change.connection.execute(query)]
+        new_ids, first_duplicate = [], None
+        for row in rows:
+            duplicate = next((other for other in existing if _is_duplicate(other, row)), None)
+            if duplicate is None:
+                new_ids.append(change.add(self.table, row))
+                self._mark_nights(change.connection, row)
+            first_duplicate = first_duplicate or duplicate
+        if refuse_duplicates and not new_ids and first_duplicate is not None:
+            raise _make_duplicate_error(first_duplicate)
+        return new_ids
 
     def undo(self, camera: str, exclusion_id: int, *, by: str, now: datetime, reason: str = "") -> ExcludedExposure:
-        """Include an exposure in builds again.
+        """Include an exposure in builds again; see `include`."""
+        return self.include(camera, [exclusion_id], by=by, now=now, reason=reason)[0]
+
+    def include(
+        self, camera: str, exclusion_ids: Sequence[int], *, by: str, now: datetime, reason: str = ""
+    ) -> list[ExcludedExposure]:
+        """Include exposures in builds again, all or none.
 
         Raises
         ------
         NotFoundError
-            Raised if the camera has no exclusion with that id.
+            Raised if the camera has no exclusion with one of the ids.
         EndedAlreadyError
-            Raised if the exclusion was undone already.
+            Raised if one of the exclusions was undone already.
         """
-        conditions = (_COLUMNS.camera == camera, _COLUMNS.id == exclusion_id)
-        n_ended = self._end(schema.exposure_exclusion, *conditions, by=by, now=now, reason=reason)
-        exclusion = self.get(camera, exclusion_id)
-        if not n_ended:
-            raise EndedAlreadyError(
-                f"{exclusion.name} was included again by {exclusion.ended_by}", exclusion=exclusion_id
-            )
-        return exclusion
+        exclusion_ids = drop_repeats(exclusion_ids)
+        with self._record(camera, by, now) as change:
+            conditions = _COLUMNS.camera == camera, _COLUMNS.id.in_(exclusion_ids)
+            ended = {row.id: row for row in self.end_rows(change, *conditions, by=by, now=now, reason=reason)}
+            if missing := [one for one in exclusion_ids if one not in ended]:
+                row = change.connection.execute(sa.select(self.table).filter_by(camera=camera, id=missing[0])).first()
+                if row is None:
+                    raise NotFoundError("exposure exclusion", missing[0], owner=camera)
+                name = _row_to_exclusion(row).name
+                raise EndedAlreadyError(f"{name} was included again by {row.ended_by}", exclusion=row.id)
+            change.description = f"Included {pluralize({row.exposure for row in ended.values()}, 'exposure')} again."
+        return [self.get(camera, exclusion_id) for exclusion_id in exclusion_ids]
 
-    def undo_rule(self, camera: str, rule: int, *, by: str, now: datetime, reason: str) -> int:
-        """Undo all exclusions by a rule; return their number."""
-        conditions = (_COLUMNS.camera == camera, _COLUMNS.rule == rule)
-        return self._end(schema.exposure_exclusion, *conditions, by=by, now=now, reason=reason)
+    def list_by_id(self, camera: str, exclusion_ids: Sequence[int]) -> list[ExcludedExposure]:
+        """Return some exclusions, newest first."""
+        return self._list_matching(_COLUMNS.camera == camera, _COLUMNS.id.in_(exclusion_ids))
 
     def get(self, camera: str, exclusion_id: int) -> ExcludedExposure:
         """Return an exclusion; raises `NotFoundError` if the camera has none with that id."""
@@ -280,6 +273,11 @@ def _make_row(
         "author": author[:MAX_NAME_LENGTH],
         "created_at": to_naive_utc(now),
     }
+
+
+def _make_duplicate_error(other: ExcludedExposure) -> ExcludedAlreadyError:
+    message = f"{other.name} is excluded already: {other.description}"
+    return ExcludedAlreadyError(message, exclusion=other.id, field="exposures")
 
 
 def _is_duplicate(existing: ExcludedExposure, row: dict[str, Any]) -> bool:

@@ -4,7 +4,7 @@ from collections import defaultdict
 from collections.abc import Iterable, Sequence
 
 from payloads.verdict.formatting import format_names
-from rapid.stores.exclusions.models import GROUP_FIELDS, Exclusion
+from rapid.stores.exclusions.models import GROUP_FIELDS, Exclusion, ExclusionTarget
 
 
 def group_exclusions(exclusions: Iterable[Exclusion]) -> list[list[Exclusion]]:
@@ -16,7 +16,7 @@ def group_exclusions(exclusions: Iterable[Exclusion]) -> list[list[Exclusion]]:
     return list(groups.values())
 
 
-def name_group(group: Sequence[Exclusion]) -> str:
+def name_group(group: Sequence[ExclusionTarget]) -> str:
     """Return the names of a group's members, with ranges of amplifiers such as ``R22_S12 C00–C07``."""
     if len(group) == 1:
         return group[0].name

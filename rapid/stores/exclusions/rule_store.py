@@ -8,20 +8,24 @@ the inputs of a build can be explained years later, and each exclusion can be un
 from collections.abc import Iterable, Iterator, Sequence
 from datetime import datetime
 from difflib import get_close_matches
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 import sqlalchemy as sa
 from pydantic import Field
 
 from rapid.base.runtime.field_errors import attribute_to_field
+from rapid.base.text.plurals import pluralize
 from rapid.definitions.exposure.ids import exposure_id_to_day_obs
 from rapid.definitions.metrics import check_metric, metric_catalogue
 from rapid.documents import FrozenModel
-from rapid.stores.exclusions.bad_exposures import BadExposureStore, ExcludedExposure, SoftDeleteStore
+from rapid.stores.changes.journal import CHANGE_LOCK, ChangeRecorder, select_changes_in_force
+from rapid.stores.changes.soft_delete import SoftDeleteStore
+from rapid.stores.exclusions.bad_exposures import BadExposureStore, ExcludedExposure
 from rapid.stores.exclusions.decide import check_reason
 from rapid.stores.exclusions.models import EndedAlreadyError, ExclusionError
 from rapid.stores.exclusions.rules import MetricRule, RuleMatch, parse_rule
 from rapid.stores.results import schema
+from rapid.stores.results.journal_schema import changed_row
 from rapid.stores.results.models import DetectorResult
 from rapid.stores.results.sql import cast_to_text, row_to_record
 
@@ -67,6 +71,8 @@ class MatchedResult(NamedTuple):
 class RuleStore(SoftDeleteStore):
     """Rules of all cameras."""
 
+    table = schema.exclusion_rule
+
     def add(
         self,
         camera: str,
@@ -96,11 +102,13 @@ class RuleStore(SoftDeleteStore):
         if last_day is not None and last_day < first_day:
             raise ExclusionError("last_day", "must not be before first_day")
         values = {"expression": rule.text, "reason": reason, "first_day": first_day, "last_day": last_day}
-        rule_id = self._add_entry(schema.exclusion_rule, camera, author, now, **values)
-        stored_rule = self.get(camera, rule_id)
-        return stored_rule, self._store_matches(
-            stored_rule, self._find_matches(camera, rule, first_day, last_day), now=now
-        )
+        matches = _describe_matches(reason, self._find_matches(camera, rule, first_day, last_day))
+        exposures = BadExposureStore(self.engine)
+        with self._record(camera, author, now) as change:
+            rule_id = self._add_entry(change, camera, author, now, **values)
+            new_ids = exposures.add_matches(change, camera, rule_id, matches, author=author, now=now)
+            change.description = f"Added the rule {rule.text}, which excludes {pluralize(new_ids, 'raw')} from builds."
+        return self.get(camera, rule_id), exposures.list_by_id(camera, new_ids)
 
     def end(
         self, camera: str, rule_id: int, *, by: str, now: datetime, reason: str = "", undo: bool = False
@@ -114,14 +122,17 @@ class RuleStore(SoftDeleteStore):
         EndedAlreadyError
             Raised if the rule was ended already.
         """
-        n_ended = self._end(
-            schema.exclusion_rule, _COLUMNS.camera == camera, _COLUMNS.id == rule_id, by=by, now=now, reason=reason
-        )
+        with self._record(camera, by, now) as change:
+            end: dict[str, Any] = {"by": by, "now": now, "reason": reason}
+            if ended := self.end_rows(change, _COLUMNS.camera == camera, _COLUMNS.id == rule_id, **end):
+                change.description = f"Ended the rule {ended[0].expression}."
+            if ended and undo:
+                exposures = BadExposureStore(self.engine)
+                included = exposures.end_rows(change, exposures.table.c.rule == rule_id, **end)
+                change.description += f" Builds may use {pluralize(included, 'raw')} again."
         rule = self.get(camera, rule_id)
-        if not n_ended:
+        if not ended:
             raise EndedAlreadyError(f"rule {rule_id} was ended by {rule.ended_by}", rule=rule_id)
-        if undo:
-            BadExposureStore(self.engine).undo_rule(camera, rule_id, by=by, now=now, reason=reason)
         return rule
 
     def get(self, camera: str, rule_id: int) -> ExclusionRule:
@@ -214,8 +225,26 @@ class RuleStore(SoftDeleteStore):
     def _store_matches(
         self, rule: ExclusionRule, matches: Iterable[tuple[MatchedResult, RuleMatch]], *, now: datetime
     ) -> list[ExcludedExposure]:
-        rows = [
-            (result.exposure, result.detector, result.detector_name, f"{rule.reason}: {rule_match}")
-            for result, rule_match in matches
-        ]
-        return BadExposureStore(self.engine).add_matches(rule.camera, rule.id, rows, author=rule.author, now=now)
+        """Exclude the later matches of a rule. They join the change that has added it, and are undone with that."""
+        if not (described := _describe_matches(rule.reason, matches)):
+            return []
+        exposures = BadExposureStore(self.engine)
+        with self._begin("cannot write exclusion") as connection:
+            self._lock(connection, CHANGE_LOCK)
+            if connection.scalar(sa.select(_COLUMNS.ended_at).filter_by(id=rule.id)) is not None:
+                return []
+            change = ChangeRecorder(connection)
+            new_ids = exposures.add_matches(change, rule.camera, rule.id, described, author=rule.author, now=now)
+            of_rule = select_changes_in_force(self.table.name).where(changed_row.c.row_id == rule.id)
+            if addition := connection.execute(of_rule).first():
+                change.store_rows(addition.id)
+        return exposures.list_by_id(rule.camera, new_ids)
+
+
+def _describe_matches(
+    reason: str, matches: Iterable[tuple[MatchedResult, RuleMatch]]
+) -> list[tuple[int, int, str, str]]:
+    return [
+        (result.exposure, result.detector, result.detector_name, f"{reason}: {rule_match}")
+        for result, rule_match in matches
+    ]

@@ -4,16 +4,20 @@ Nothing can be excluded twice for the same time or ended twice. If two users cli
 that names the first. Methods block for a short time; asyncio roles call them through `asyncio.to_thread`.
 """
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from datetime import UTC, datetime, timedelta
 from typing import Any
 
 import sqlalchemy as sa
 
 from rapid.base.runtime.clock import utc_now
+from rapid.base.runtime.iterables import drop_repeats
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.header_values import EARLIEST_DATE
+from rapid.definitions.exposure.times import as_utc
 from rapid.errors import NotFoundError
+from rapid.stores.changes.journal import JournalStore
+from rapid.stores.changes.soft_delete import describe_end
 from rapid.stores.exclusions.decide import ExcludedComponents, begin_utc, check_reason, choose_excluded
 from rapid.stores.exclusions.models import (
     GROUP_FIELDS,
@@ -24,18 +28,18 @@ from rapid.stores.exclusions.models import (
     ExclusionError,
     ExclusionTarget,
 )
+from rapid.stores.exclusions.reach import count_covered, describe_covered, describe_targets
 from rapid.stores.results import schema
 from rapid.stores.results.due_jobs import DueReason, mark_nights
-from rapid.stores.results.sql import SqlStore, add_row, match_values, record_to_row, row_to_fields, to_naive_utc
-
-EXCLUSION_LOCK = 0x6578636C
-"""PostgreSQL advisory lock ("excl" in ASCII): nothing may be added between the search for overlaps and the insert."""
+from rapid.stores.results.sql import match_values, record_to_row, row_to_fields, to_naive_utc
 
 _COLUMNS = schema.exclusion.c
 
 
-class ExclusionStore(SqlStore):
+class ExclusionStore(JournalStore):
     """Exclusions of all cameras."""
+
+    table = schema.exclusion
 
     def exclude(
         self,
@@ -70,18 +74,24 @@ class ExclusionStore(SqlStore):
         times = {"created_at": now, "valid_from": valid_from, "valid_to": valid_to}
         common = {"camera": camera, "reason": reason, "author": author[:MAX_NAME_LENGTH], **times}
         rows = [record_to_row(schema.exclusion, target, amp=target.amp or "", **common) for target in targets]
-        with self._begin("cannot write exclusion") as connection:
-            self._lock(connection, EXCLUSION_LOCK)
-            self._refuse_overlap(connection, camera, targets, valid_from, valid_to)
-            exclusion_ids = [add_row(connection, schema.exclusion, row) for row in rows]
-            mark_exposures_from(connection, camera, valid_from)
+        with self._record(camera, author, now) as change:
+            self._refuse_overlap(change.connection, camera, targets, valid_from, valid_to)
+            exclusion_ids = [change.add(schema.exclusion, row) for row in rows]
+            mark_exposures_from(change.connection, camera, valid_from)
+            reach = describe_covered(count_covered(change.connection, camera, valid_from, valid_to))
+            change.description = f"Excluded {describe_targets(targets)}. {reach}".strip()
         return [self.get(camera, exclusion_id) for exclusion_id in exclusion_ids]
+
+    def describe_reach(self, camera: str, valid_from: datetime, valid_to: datetime | None) -> str:
+        """Return a sentence on the processed exposures that an exclusion would cover; empty if there are none."""
+        with self._begin() as connection:
+            return describe_covered(count_covered(connection, camera, valid_from, valid_to))
 
     def end(
         self,
         camera: str,
         exclusion_id: int,
-        *,
+        *other_ids: int,
         by: str,
         at: datetime,
         now: datetime,
@@ -89,7 +99,7 @@ class ExclusionStore(SqlStore):
         undo: bool = False,
         with_group: bool = False,
     ) -> Exclusion:
-        """End an exclusion, or undo it for all exposures.
+        """End some exclusions, or undo them for all exposures: either all of them or none. Return the first.
 
         Parameters
         ----------
@@ -108,31 +118,35 @@ class ExclusionStore(SqlStore):
         EndedAlreadyError
             Raised if it was undone, or was ended already and is not to be undone, or would end before ``at`` anyway.
         """
-        reason = check_reason(reason) if reason.strip() else ""
-        with self._begin("cannot write exclusion") as connection:
-            self._lock(connection, EXCLUSION_LOCK)
-            stored = connection.execute(
-                sa.select(schema.exclusion).where(_COLUMNS.camera == camera, _COLUMNS.id == exclusion_id)
-            ).first()
-            if stored is None:
-                raise NotFoundError("exclusion", exclusion_id)
-            exclusion = _row_to_exclusion(stored)
-            _check_not_ended(exclusion, at, undo=undo)
-            end = exclusion.valid_from if undo else max(at, exclusion.valid_from)
-            key_fields = GROUP_FIELDS if with_group else ("id",)
-            is_ended = sa.and_(*(_COLUMNS[name] == getattr(stored, name) for name in key_fields))
-            mark_exposures_from(connection, camera, end)
-            connection.execute(
-                schema.exclusion.update()
-                .where(is_ended)
-                .values(
-                    valid_to=to_naive_utc(end),
-                    ended_by=by[:MAX_NAME_LENGTH],
-                    ended_at=to_naive_utc(now),
-                    end_reason=reason or None,
-                )
-            )
+        ending = describe_end(by=by, now=now, reason=reason)
+        with self._record(camera, by, now) as change:
+            ended: list[Exclusion] = []
+            for one_id in drop_repeats((exclusion_id, *other_ids)):
+                stored = change.connection.execute(sa.select(self.table).filter_by(camera=camera, id=one_id)).first()
+                if stored is None:
+                    raise NotFoundError("exclusion", one_id)
+                exclusion = _row_to_exclusion(stored)
+                _check_not_ended(exclusion, at, undo=undo)
+                end = exclusion.valid_from if undo else max(at, exclusion.valid_from)
+                is_ended = [
+                    _COLUMNS[name] == getattr(stored, name) for name in (GROUP_FIELDS if with_group else ["id"])
+                ]
+                ended += map(_row_to_exclusion, change.update(self.table, is_ended, valid_to=end, **ending))
+                mark_exposures_from(change.connection, camera, end)
+            change.description = f"Included {describe_targets(ended)} again{', for all exposures' if undo else ''}."
         return self.get(camera, exclusion_id)
+
+    def revert(
+        self, connection: sa.Connection, former: Mapping[int, dict[str, Any]], *, by: str, now: datetime, reason: str
+    ) -> None:
+        """Give exclusions their former ends, by id, and undo those that had none. Raises `ExcludedAlreadyError`."""
+        for row in connection.execute(sa.select(self.table).where(_COLUMNS.id.in_(former))).all():
+            values = former[row.id] or describe_end(by=by, now=now, reason=reason) | {"valid_to": row.valid_from}
+            if former[row.id]:
+                exclusion, end = _row_to_exclusion(row), values["valid_to"] and as_utc(values["valid_to"])
+                self._refuse_overlap(connection, row.camera, [exclusion], as_utc(row.valid_to), end)
+            mark_exposures_from(connection, row.camera, as_utc(row.valid_to if former[row.id] else row.valid_from))
+            connection.execute(self.table.update().filter_by(id=row.id).values(values))
 
     def get(self, camera: str, exclusion_id: int) -> Exclusion:
         """Return one exclusion; raises `NotFoundError` if the camera has none with that id."""

@@ -15,6 +15,8 @@ COLUMNS = (
     "replaces",
     "verdict",  # the observer's grade
     "judged",  # the computed grade
+    "edited_by",
+    "edited_at",
 )
 
 

@@ -3,19 +3,17 @@
 import re
 from collections.abc import Iterable
 from dataclasses import dataclass
-from datetime import datetime, timedelta
+from datetime import datetime
 from enum import StrEnum
 
 from pydantic import Field
 
 from payloads.verdict.verdict import Judgement
+from rapid.base.runtime.iterables import group_by
 from rapid.documents import FrozenModel
 from rapid.errors import FieldError, RefusedError
 
 MAX_TEXT_LENGTH = 4000
-
-MAX_NOTE_GAP = timedelta(seconds=30)
-"""Time between two equal entries up to which they count as one note. A form writes those of a range one by one."""
 
 _UNPRINTABLE = re.compile(r"[\x00-\x08\x0b-\x1f\x7f]")
 
@@ -67,6 +65,9 @@ class LogEntry(FrozenModel):
     )
     judged: Judgement | None = Field(default=None, description="The computed grade at the time of the entry.")
     replaces: int | None = Field(default=None, description="Id of the earlier entry that this one replaces.")
+    note: int | None = Field(default=None, description="Shared by the entries that were written as one note.")
+    edited_by: str | None = Field(default=None, description="Who has last changed the text.")
+    edited_at: datetime | None = Field(default=None, description="Time of that edit, UTC.")
     retracted_by: str | None = None
     retracted_at: datetime | None = Field(default=None, description="Time when it was retracted or replaced, UTC.")
 
@@ -93,6 +94,21 @@ class Note:
         return self.entries[0]
 
     @property
+    def ranges(self) -> list[tuple[LogEntry, LogEntry]]:
+        """The first and the last entry of each run of consecutive exposures."""
+        ranges: list[tuple[LogEntry, LogEntry]] = []
+        for entry in self.entries:
+            is_next = bool(ranges) and entry.exposure_id == (ranges[-1][1].exposure_id or 0) + 1
+            ranges.append((ranges.pop()[0] if is_next else entry, entry))
+        return ranges
+
+    @property
+    def subject(self) -> str:
+        """The names of several exposures, such as "3 exposures from 7 to 9" or "3 exposures: 7, 9, 11"."""
+        names = [" to ".join(dict.fromkeys((first.short_name, last.short_name))) for first, last in self.ranges]
+        return f"{len(self.entries)} exposures{' from' if len(names) == 1 else ':'} {', '.join(names)}"
+
+    @property
     def lacks_results(self) -> bool:
         """Whether one of its exposures has no results."""
         return any(entry.lacks_results for entry in self.entries)
@@ -101,23 +117,13 @@ class Note:
 def group_notes(entries: Iterable[LogEntry]) -> list[Note]:
     """Return some entries as notes, in the order in which they were written.
 
-    A note on a range is stored as one entry for each exposure. A grade without a text or a flag is a note by itself.
+    An entry leaves its note if it is edited or retracted alone.
     """
-    entries = list(entries)
-    replaced_ids = {entry.replaces for entry in entries}
-    groups: list[dict[int | None, LogEntry]] = []
-    newest: dict[object, tuple[datetime, dict[int | None, LogEntry]]] = {}
-    for entry in sorted(entries, key=lambda entry: (entry.created_at, entry.id)):
-        content = entry.day_obs, entry.author, entry.text, entry.flag, entry.verdict, entry.is_override
-        fate = entry.retracted_at, entry.id in replaced_ids
-        key = (content, fate) if entry.exposure_id and (entry.text or entry.flag) else entry.id
-        written_at, group = newest.get(key, (entry.created_at, {}))
-        if not group or entry.exposure_id in group or entry.created_at - written_at > MAX_NOTE_GAP:
-            groups.append(group := {})
-        group[entry.exposure_id] = entry
-        newest[key] = entry.created_at, group
-    groups.sort(key=lambda group: min(entry.id for entry in group.values()))
-    return [Note(tuple(sorted(group.values(), key=lambda entry: entry.exposure_id or 0))) for group in groups]
+    notes = group_by(
+        sorted(entries, key=lambda entry: entry.id),
+        lambda entry: (entry.note, entry.day_obs, entry.text, entry.retracted_at) if entry.note else entry.id,
+    )
+    return [Note(tuple(sorted(note, key=lambda entry: entry.exposure_id or 0))) for note in notes.values()]
 
 
 def check_text(text: str) -> str:

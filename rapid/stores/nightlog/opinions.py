@@ -4,12 +4,14 @@ A grade and a flag are separate facts. An observer's grade replaces the computed
 whichever of them came first, and an excluded exposure is Bad.
 """
 
-from collections.abc import Mapping
+from collections import Counter
+from collections.abc import Collection, Mapping
 from dataclasses import dataclass, replace
 
 from payloads.verdict.current import GradeSource
 from payloads.verdict.grades import Judgement
 from rapid.base.text.people import name_person
+from rapid.definitions.exposure.ids import exposure_id_to_day_obs
 from rapid.stores.exclusions.bad_exposures import BadExposureStore
 from rapid.stores.nightlog.models import Flag, LogEntry, select_entries_in_force
 from rapid.stores.nightlog.store import NightLog
@@ -98,3 +100,17 @@ def decide_grades(
     }
     grades = {exposure_id: decision.grade for exposure_id, decision in decisions.items()}
     return grades, {exposure_id: decision.note for exposure_id, decision in decisions.items()}
+
+
+def describe_overruling(results: ResultsStore, camera: str, exposure_ids: Collection[int]) -> str:
+    """Return sentences on those of some exposures whose flag or exclusion overrules the observer's grade."""
+    counts: Counter[tuple[GradeSource, Judgement]] = Counter()
+    for day_obs in sorted(set(map(exposure_id_to_day_obs, exposure_ids))):
+        for exposure_id, opinion in read_opinions(results, camera, day_obs).items():
+            decision = opinion.decide(None)
+            if exposure_id in exposure_ids and opinion.graded and decision and decision.grade != opinion.graded.grade:
+                counts[decision.source, decision.grade] += 1
+    return " ".join(
+        f"But the {source.value} keeps {'it' if len(exposure_ids) == 1 else f'{count} of them'} {grade.word}."
+        for (source, grade), count in sorted(counts.items())
+    )

@@ -1,6 +1,6 @@
 """The night log in the results store. Methods block briefly; an asyncio role calls them in a thread."""
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
 from datetime import datetime
 from typing import Any
 
@@ -9,16 +9,20 @@ import sqlalchemy as sa
 from payloads.verdict.verdict import Judgement
 from rapid.definitions.exposure.ids import exposure_id_to_day_obs, exposure_id_to_seq_num
 from rapid.errors import NotFoundError, RefusedError
-from rapid.stores.nightlog.models import Flag, LogEntry, LogError, RetractedAlreadyError, check_text
+from rapid.stores.changes.journal import MAX_AUTHOR_LENGTH, ChangeRecorder, JournalStore
+from rapid.stores.nightlog.descriptions import describe_new_entries, name_subject
+from rapid.stores.nightlog.models import Flag, LogEntry, LogError, RetractedAlreadyError, check_text, group_notes
 from rapid.stores.results.due_schema import DueWork, mark_exposures, mark_night
 from rapid.stores.results.log_schema import SYSTEM_AUTHOR, night_log
-from rapid.stores.results.sql import SqlStore, add_row, match_values, row_to_fields, to_naive_utc
+from rapid.stores.results.sql import add_row, match_values, row_to_fields, to_naive_utc
 
 _COLUMNS = night_log.c
 
 
-class NightLog(SqlStore):
-    """The night logs of all cameras."""
+class NightLog(JournalStore):
+    """The night logs of all cameras. Each method that writes makes one change, which can be undone."""
+
+    table = night_log
 
     def write(
         self,
@@ -45,89 +49,45 @@ class NightLog(SqlStore):
         NotFoundError, RetractedAlreadyError
             Raised if the entry to replace does not exist, or was retracted before.
         """
-        text = check_text(text)
-        if not text and flag is None and verdict is None:
-            raise LogError("text", "an entry needs a comment, a flag or a verdict")
         for name, value in (("flag", flag), ("verdict", verdict)):
             if value is not None and exposure_id is None:
                 raise LogError(name, "applies only to an exposure, not to the whole night")
-        row = {
-            "camera": camera,
-            "day_obs": day_obs,
-            "exposure": exposure_id,
-            "author": author[:200],
-            "created_at": to_naive_utc(now),
-            "text": text,
-            "flag": None if flag is None else flag.value,
-            "verdict": None if verdict is None else verdict.value,
-            "judged": None if judged is None else judged.value,
-            "replaces": replaces,
-        }
-        with self._begin("cannot write to the night log") as connection:
+        row = _make_content(camera, author, now, text, flag, verdict) | _make_subject(day_obs, exposure_id, judged)
+        with self._record(camera, author, now) as change:
             if replaces is not None:
-                replaced = self._retract(connection, camera, replaces, by=author, now=now)
+                (replaced,) = _find_rows(change.connection, camera, replaces, whole_note=False)
+                _check_in_force(replaced)
                 if replaced.exposure != exposure_id:
                     raise LogError("replaces", f"entry {replaces} belongs to another exposure")
-            entry_id = add_row(connection, night_log, row)
-            _mark_nights(connection, camera, [entry_id])
+                _retract(change, camera, [replaces], by=author, now=now)
+            (entry_id,) = _add_rows(change, [row | {"replaces": replaces}])
         return self.get(camera, entry_id)
 
-    def retract(self, camera: str, entry_id: int, *, by: str, now: datetime) -> LogEntry:
-        """Retract an entry; it stays in the history.
+    def write_note(
+        self,
+        camera: str,
+        computed: Mapping[int, Judgement | None],
+        *,
+        author: str,
+        now: datetime,
+        text: str = "",
+        flag: Flag | None = None,
+        verdict: Judgement | None = None,
+    ) -> list[int]:
+        """Write the same about several exposures, all or none, and return the ids of the entries. Raises as `write` does.
 
-        Raises
-        ------
-        NotFoundError, RetractedAlreadyError
-            Raised if it does not exist, or was retracted before.
+        ``computed`` has their computed grades by exposure id.
         """
-        with self._begin("cannot write to the night log") as connection:
-            self._retract(connection, camera, entry_id, by=by, now=now)
-        return self.get(camera, entry_id)
-
-    def edit(self, camera: str, entry_id: int, *, text: str, author: str, now: datetime) -> LogEntry:
-        """Replace an entry by one with another text. Raises as `write` does."""
-        entry = self.get(camera, entry_id)
-        parts = self._select_decisive(entry)
-        return self.write(camera, entry.day_obs, author=author, now=now, text=text, replaces=entry_id, **parts)
-
-    def restore(self, camera: str, entry_id: int) -> LogEntry:
-        """Write a retracted entry again, with its author and time. The retraction stays in the history.
-
-        Raises
-        ------
-        NotFoundError, RefusedError
-            Raised if it does not exist, or if it or a later form of it is in force.
-        """
-        entry = self.get(camera, entry_id)
-        parts = self._select_decisive(entry)
-        if not (entry.text or parts["flag"] or parts["verdict"]):
-            raise RefusedError("A later grade or flag has taken the place of this entry.")
-
-        with self._begin("cannot write to the night log") as connection:
-            self._lock(connection, entry.day_obs)
-            successors = connection.execute(sa.select(_COLUMNS.id).filter_by(camera=camera, replaces=entry_id)).all()
-            if entry.retracted_at is None or successors:
-                raise RefusedError("This entry is in force, or has been replaced by a later one.")
-            row = connection.execute(sa.select(night_log).filter_by(camera=camera, id=entry_id)).one()._asdict()
-            del row["id"]
-            row |= {name: parts[name] and parts[name].value for name in ("flag", "verdict", "judged")}
-            new_id = add_row(
-                connection, night_log, row | {"retracted_at": None, "retracted_by": None, "replaces": entry_id}
-            )
-            _mark_nights(connection, camera, [new_id])
-        return self.get(camera, new_id)
-
-    def _select_decisive(self, entry: LogEntry) -> dict[str, Any]:
-        """Return what a new form of an entry keeps. The newest entry counts, so it must not revive an overruled grade."""
-        others = self.entries(entry.camera, exposure_id=entry.exposure_id) if entry.exposure_id else []
-        later = [other for other in others if other.id > entry.id]
-        keeps_grade = not any(other.verdict for other in later)
-        return {
-            "exposure_id": entry.exposure_id,
-            "flag": None if any(other.flag for other in later) else entry.flag,
-            "verdict": entry.verdict if keeps_grade else None,
-            "judged": entry.judged if keeps_grade else None,
-        }
+        content = _make_content(camera, author, now, text, flag, verdict)
+        rows = [
+            content | _make_subject(exposure_id_to_day_obs(exposure_id), exposure_id, judged)
+            for exposure_id, judged in computed.items()
+        ]
+        with self._record(camera, author, now) as change:
+            entry_ids = _add_rows(change, rows)
+            if len(entry_ids) > 1 and (content["text"] or flag):
+                change.update(night_log, [_COLUMNS.id.in_(entry_ids)], note=entry_ids[0])
+        return entry_ids
 
     def grade(
         self,
@@ -139,31 +99,84 @@ class NightLog(SqlStore):
         now: datetime,
         text: str = "",
     ) -> list[int]:
-        """Give one grade to several exposures, all or none, and return the ids of the entries.
+        """Give one grade to several exposures; see `write_note`. Earlier grades count again if it is retracted."""
+        return self.write_note(camera, computed, author=author, now=now, text=text, verdict=grade)
 
-        ``computed`` has their computed grades by exposure id. Earlier grades count again if the entries are retracted.
+    def retract(self, camera: str, entry_id: int, *, by: str, now: datetime, whole_note: bool = False) -> LogEntry:
+        """Retract an entry, or its whole note; it stays in the history.
+
+        Raises
+        ------
+        NotFoundError, RetractedAlreadyError
+            Raised if it does not exist, or was retracted before.
         """
-        common = {"camera": camera, "author": author[:200], "created_at": to_naive_utc(now), "text": check_text(text)}
-        rows = [
-            {
-                "day_obs": exposure_id_to_day_obs(exposure_id),
-                "exposure": exposure_id,
-                "verdict": grade.value,
-                "judged": None if judged is None else judged.value,
-            }
-            for exposure_id, judged in computed.items()
-        ]
-        with self._begin("cannot write to the night log") as connection:
-            entry_ids = [add_row(connection, night_log, common | row) for row in rows]
-            _mark_nights(connection, camera, entry_ids)
-        return entry_ids
+        with self._record(camera, by, now) as change:
+            rows = _find_rows(change.connection, camera, entry_id, whole_note=whole_note)
+            _check_in_force(rows[0])
+            _retract(change, camera, [row.id for row in rows], by=by, now=now)
+        return self.get(camera, entry_id)
 
     def retract_all(self, camera: str, entry_ids: Iterable[int], *, by: str, now: datetime) -> int:
         """Retract those of some entries that are still in force, and return their number."""
-        entry_ids = list(entry_ids)
-        with self._begin("cannot write to the night log") as connection:
-            _mark_nights(connection, camera, entry_ids)
-            return connection.execute(_make_retraction(camera, entry_ids, by=by, now=now)).rowcount
+        with self._record(camera, by, now) as change:
+            return len(_retract(change, camera, list(entry_ids), by=by, now=now))
+
+    def edit(
+        self, camera: str, entry_id: int, *, text: str, author: str, now: datetime, whole_note: bool = False
+    ) -> LogEntry:
+        """Change the text of an entry, or of its whole note. Raises as `write` does.
+
+        The entry keeps its author, its time and its rank among the grades and flags. It replaces a copy with the former text.
+        """
+        text, editor = check_text(text), author[:MAX_AUTHOR_LENGTH]
+        with self._record(camera, author, now) as change:
+            rows = _find_rows(change.connection, camera, entry_id, whole_note=whole_note)
+            _check_in_force(rows[0])
+            _check_content(text, rows[0].flag, rows[0].verdict)
+            for row in rows:
+                former = {name: value for name, value in row._asdict().items() if name != "id"}
+                former |= {"retracted_by": editor, "retracted_at": to_naive_utc(now)}
+                copy_id = add_row(change.connection, night_log, former)
+                edit = {"text": text, "edited_by": editor, "edited_at": now, "replaces": copy_id}
+                change.update(night_log, [_COLUMNS.id == row.id], **edit)
+            change.description = f"Edited the entry on {name_subject([row._asdict() for row in rows])}."
+        return self.get(camera, entry_id)
+
+    def restore(self, camera: str, entry_id: int, *, by: str, now: datetime, whole_note: bool = False) -> LogEntry:
+        """Put a retracted entry, or its whole note, back in force.
+
+        Raises
+        ------
+        NotFoundError, RefusedError
+            Raised if it does not exist, or if it or a later form of it is in force.
+        """
+        with self._record(camera, by, now) as change:
+            rows = _find_rows(change.connection, camera, entry_id, whole_note=whole_note)
+            successor = change.connection.scalar(sa.select(_COLUMNS.id).filter_by(camera=camera, replaces=entry_id))
+            if rows[0].retracted_at is None or successor is not None:
+                raise RefusedError("This entry is in force, or has been replaced by a later one.")
+            change.update(night_log, [_COLUMNS.id.in_([row.id for row in rows])], retracted_by=None, retracted_at=None)
+            _mark_nights(change.connection, [row._asdict() for row in rows])
+            change.description = f"Restored the entry on {name_subject([row._asdict() for row in rows])}."
+        return self.get(camera, entry_id)
+
+    def revert(
+        self,
+        connection: sa.Connection,
+        former: Mapping[int, dict[str, Any]],
+        *,
+        by: str,
+        now: datetime,
+        reason: str,  # noqa: ARG002 - the other stores keep it
+    ) -> None:
+        """Give entries their former values, by id, and retract those that had none."""
+        rows = connection.execute(sa.select(night_log).where(_COLUMNS.id.in_(former))).all()
+        for row in rows:
+            values = former[row.id] or {"retracted_by": by, "retracted_at": now, "replaces": None}
+            connection.execute(night_log.update().filter_by(id=row.id).values(values))
+            if "text" in values:  # The entry itself has the text of its copy again.
+                connection.execute(night_log.delete().filter_by(id=row.replaces))
+        _mark_nights(connection, [row._asdict() for row in rows])
 
     def get(self, camera: str, entry_id: int) -> LogEntry:
         """Return one entry; raises `NotFoundError`."""
@@ -214,30 +227,69 @@ class NightLog(SqlStore):
         )
         return [_row_to_entry(row) for row in self._fetch(statement)]
 
-    @staticmethod
-    def _retract(connection: sa.Connection, camera: str, entry_id: int, *, by: str, now: datetime) -> sa.Row[Any]:
-        # One statement checks and changes the entry: if two people click at once, the second one gets an error.
-        changed = connection.execute(_make_retraction(camera, [entry_id], by=by, now=now))
-        row = connection.execute(sa.select(night_log).filter_by(camera=camera, id=entry_id)).one_or_none()
-        if row is None:
-            raise NotFoundError("log entry", entry_id)
-        if changed.rowcount != 1:
-            raise RetractedAlreadyError(f"{row.retracted_by} has already retracted or replaced this entry")
-        _mark_nights(connection, camera, [entry_id])
-        return row
+
+def _check_content(text: str, flag: object, verdict: object) -> None:
+    if not text and flag is None and verdict is None:
+        raise LogError("text", "an entry needs a comment, a flag or a verdict")
 
 
-def _mark_nights(connection: sa.Connection, camera: str, entry_ids: list[int]) -> None:
-    """Mark the nights in which some entries are written or retracted, unless these are only comments."""
-    rows = connection.execute(sa.select(night_log).where(_COLUMNS.camera == camera, _COLUMNS.id.in_(entry_ids))).all()
-    mark_exposures(connection, camera, {row.exposure for row in rows if row.flag})
-    for day_obs in {row.day_obs for row in rows if row.verdict}:
+def _check_in_force(row: sa.Row[Any]) -> None:
+    if row.retracted_at is not None:
+        raise RetractedAlreadyError(f"{row.retracted_by} has already retracted or replaced this entry")
+
+
+def _make_content(
+    camera: str, author: str, now: datetime, text: str, flag: Flag | None, verdict: Judgement | None
+) -> dict[str, Any]:
+    text = check_text(text)
+    _check_content(text, flag, verdict)
+    return {
+        "camera": camera,
+        "author": author[:MAX_AUTHOR_LENGTH],
+        "created_at": now,
+        "text": text,
+        "flag": None if flag is None else flag.value,
+        "verdict": None if verdict is None else verdict.value,
+    }
+
+
+def _make_subject(day_obs: int, exposure_id: int | None, judged: Judgement | None) -> dict[str, Any]:
+    return {"day_obs": day_obs, "exposure": exposure_id, "judged": None if judged is None else judged.value}
+
+
+def _add_rows(change: ChangeRecorder, rows: Sequence[dict[str, Any]]) -> list[int]:
+    _mark_nights(change.connection, rows)
+    change.description = describe_new_entries(rows) if rows else ""
+    return [change.add(night_log, row) for row in rows]
+
+
+def _find_rows(connection: sa.Connection, camera: str, entry_id: int, *, whole_note: bool) -> list[sa.Row[Any]]:
+    """Return the row of an entry, or the rows of its note, which are all in the same state."""
+    row = connection.execute(sa.select(night_log).filter_by(camera=camera, id=entry_id)).one_or_none()
+    if row is None:
+        raise NotFoundError("log entry", entry_id)
+    if not whole_note or row.note is None:
+        return [row]
+    rows = {one.id: one for one in connection.execute(sa.select(night_log).filter_by(camera=camera, note=row.note))}
+    notes = ([entry.id for entry in note.entries] for note in group_notes(map(_row_to_entry, rows.values())))
+    return [rows[one] for ids in notes if entry_id in ids for one in ids]
+
+
+def _retract(change: ChangeRecorder, camera: str, entry_ids: list[int], *, by: str, now: datetime) -> list[Any]:
+    in_force = _COLUMNS.camera == camera, _COLUMNS.id.in_(entry_ids), _COLUMNS.retracted_at.is_(None)
+    retracted = change.update(night_log, in_force, retracted_by=by[:MAX_AUTHOR_LENGTH], retracted_at=now)
+    if rows := [row._asdict() for row in retracted]:
+        _mark_nights(change.connection, rows)
+        change.description = f"Retracted the entry on {name_subject(rows)}."
+    return rows
+
+
+def _mark_nights(connection: sa.Connection, rows: Sequence[Mapping[str, Any]]) -> None:
+    """Mark the nights in which some entries are written, retracted or restored, unless these are only comments."""
+    for camera, exposure_id in {(row["camera"], row["exposure"]) for row in rows if row["flag"]}:
+        mark_exposures(connection, camera, [exposure_id])
+    for camera, day_obs in {(row["camera"], row["day_obs"]) for row in rows if row["verdict"]}:
         mark_night(connection, camera, day_obs, DueWork.BASELINES)
-
-
-def _make_retraction(camera: str, entry_ids: Iterable[int], *, by: str, now: datetime) -> sa.Update:
-    active = night_log.update().filter_by(camera=camera, retracted_at=None).where(_COLUMNS.id.in_(list(entry_ids)))
-    return active.values(retracted_by=by[:200], retracted_at=to_naive_utc(now))
 
 
 def _row_to_entry(row: sa.Row[Any]) -> LogEntry:

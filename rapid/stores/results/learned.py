@@ -19,6 +19,7 @@ from payloads.verdict.features.models import Features
 from payloads.verdict.requirements import load_requirements
 from payloads.verdict.signals import Signals
 from rapid.definitions.exposure.ids import N_SEQ_NUMS, make_exposure_id
+from rapid.definitions.exposure.target_names import normalise_target, select_targets
 from rapid.errors import NotFoundError, RefusedError
 from rapid.stores.results.feature_schema import BaselineSeries, exposure_features
 from rapid.stores.results.features import FeatureStore, make_selector
@@ -44,7 +45,7 @@ class LearnedStore(SqlStore):
         self._ignored = read_observer_input(engine, camera).ignored
 
     def read(self, *, target: str = "") -> Learned:
-        """Return what has been learned. With a ``target``, only the fields whose target contains this text are listed."""
+        """Return what has been learned. With a ``target``, only the fields that `select_targets` selects are listed."""
         fields = list(islice(self._read_fields(target), MAX_FIELDS + 1))
         return Learned(
             camera=self._camera,
@@ -82,7 +83,9 @@ class LearnedStore(SqlStore):
         """
         field = field.strip()
         rows = self._list_fields()
-        references = {row.system for row in rows if (row.target or "").casefold() == field.casefold() and field}
+        references = {
+            row.system for row in rows if row.target and normalise_target(row.target) == normalise_target(field)
+        }
         subject = f"field {field}"
         if not references and field.isascii() and field.isdigit() and int(field) < 2**63:
             member = sa.select(_COLUMNS.system).where(*self._in_run, _COLUMNS.exposure == int(field))
@@ -142,8 +145,10 @@ class LearnedStore(SqlStore):
         )
 
     def _read_fields(self, target: str) -> Iterator[LearnedField]:
-        for row in self._list_fields():
-            if target.strip().casefold() not in (row.target or "").casefold():
+        rows = self._list_fields()
+        selected = select_targets(target, (row.target for row in rows))
+        for row in rows:
+            if target.strip() and normalise_target(row.target) not in selected:
                 continue
             exposures = self._list_kept(_COLUMNS.pipeline == row.pipeline, _COLUMNS.system == row.system)
             if exposures and (features := self._features.get(self._make_key(row.pipeline, exposures[-1]))):

@@ -20,10 +20,13 @@ night_log = camera_table(
     Column("retracted_at", DateTime, nullable=True),
     Column("verdict", String(16), nullable=True),  # the observer's grade
     Column("judged", String(16), nullable=True),  # the computed grade
+    Column("note", BigInteger, nullable=True),  # the id of the first entry of a note on several exposures
+    Column("edited_by", String(200), nullable=True),
+    Column("edited_at", DateTime, nullable=True),
     Index("ix_night_log_night", "camera", "day_obs", "id"),
     Index("ix_night_log_exposure", "camera", "exposure"),
 )
-"""Rows are never deleted: an entry that was retracted stays, with the name of the person who did it."""
+"""An entry that was retracted stays, with the name of the person who did it."""
 
 cluster_order = camera_table(
     "cluster_order",

@@ -16,14 +16,17 @@ import sqlalchemy as sa
 from pydantic import Field
 
 from payloads.verdict.verdict import Judgement
+from rapid.base.text.plurals import pluralize
 from rapid.definitions.exposure.ids import exposure_id_to_day_obs, make_exposure_id
 from rapid.documents import FrozenModel
-from rapid.stores.exclusions.bad_exposures import ALL_DETECTORS, SoftDeleteStore
+from rapid.stores.changes.soft_delete import SoftDeleteStore
+from rapid.stores.exclusions.bad_exposures import ALL_DETECTORS
 from rapid.stores.exclusions.decide import check_reason
 from rapid.stores.exclusions.models import MAX_NAME_LENGTH, EndedAlreadyError
 from rapid.stores.nightlog.models import collect_flags, collect_grades
 from rapid.stores.nightlog.store import NightLog
 from rapid.stores.results.due_schema import mark_exposures
+from rapid.stores.results.journal_schema import user_change
 from rapid.stores.results.log_schema import night_log
 from rapid.stores.results.schema import exposure_exclusion, forgetting
 from rapid.stores.results.sql import row_to_fields
@@ -68,7 +71,12 @@ _KNOWN_INPUT: WeakKeyDictionary[sa.Engine, dict[str, tuple[object, ObserverInput
 _INPUT_COUNTS = sa.union_all(
     *(
         sa.select(sa.func.count(), sa.func.count(ended_at)).where(ended_at.table.c.camera == sa.bindparam("camera"))
-        for ended_at in (night_log.c.retracted_at, forgetting.c.ended_at, exposure_exclusion.c.ended_at)
+        for ended_at in (
+            night_log.c.retracted_at,
+            forgetting.c.ended_at,
+            exposure_exclusion.c.ended_at,
+            user_change.c.undone_at,
+        )
     )
 )
 
@@ -100,6 +108,8 @@ def _collect_observer_input(engine: sa.Engine, camera: str) -> ObserverInput:
 class ForgettingStore(SoftDeleteStore):
     """The forgotten fields and nights, in the results store."""
 
+    table = forgetting
+
     def _mark_nights(self, connection: sa.Connection, row: Mapping[str, Any]) -> None:
         mark_exposures(connection, row["camera"], row["exposures"])
 
@@ -120,7 +130,10 @@ class ForgettingStore(SoftDeleteStore):
             "last_exposure": exposure_ids[-1],
             "reason": check_reason(reason) if reason.strip() else "",
         }
-        return self.get(camera, self._add_entry(forgetting, camera, author, now, **values))
+        with self._record(camera, author, now) as change:
+            forgetting_id = self._add_entry(change, camera, author, now, **values)
+            change.description = f"Forgot the {subject}, with {pluralize(exposure_ids, 'exposure')}."
+        return self.get(camera, forgetting_id)
 
     def undo(self, camera: str, forgetting_id: int, *, by: str, now: datetime) -> Forgetting:
         """Learn from forgotten exposures again.
@@ -131,9 +144,11 @@ class ForgettingStore(SoftDeleteStore):
             Raised if the camera has no such entry, or if it was undone before.
         """
         conditions = (_COLUMNS.camera == camera, _COLUMNS.id == forgetting_id)
-        n_ended = self._end(forgetting, *conditions, by=by, now=now, reason="")
+        with self._record(camera, by, now) as change:
+            if ended := self.end_rows(change, *conditions, by=by, now=now, reason=""):
+                change.description = f"Restored the {ended[0].subject}."
         entry = self.get(camera, forgetting_id)
-        if not n_ended:
+        if not ended:
             raise EndedAlreadyError(f"{entry.ended_by} has already restored the {entry.subject}", forgetting=entry.id)
         return entry
 
@@ -147,7 +162,7 @@ class ForgettingStore(SoftDeleteStore):
         return [_row_to_forgetting(row) for row in rows]
 
     def count_input(self, camera: str) -> list[tuple[int, ...]]:
-        """Return numbers that change with any input by observers, whose rows are only ever added or ended."""
+        """Return numbers that change with any input by observers: rows are added or ended, or a change is made or undone."""
         return [tuple(row) for row in self._fetch(_INPUT_COUNTS, {"camera": camera})]
 
     def list_forgotten(self, camera: str, *, first_day_obs: int = 0) -> frozenset[int]:

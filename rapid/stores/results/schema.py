@@ -212,7 +212,7 @@ observer_limit = camera_table(
     Column("requirement", String(32), nullable=False),
     Column("value", Float, nullable=False),
     Column("day_obs", Integer, nullable=False),
-    Column("replaced_from", Integer, nullable=True),  # the first night of a later limit on the same quantity
+    Column("replaced_from", Integer, nullable=True),  # the first night without it, if that is not the next limit's
     *_history_columns(),
 )
 """Limits that observers have accepted on the display. Each applies from its night on, until another replaces it."""

@@ -12,12 +12,13 @@ from rapid.stores.results import (
     due_schema,
     feature_schema,
     file_schema,
+    journal_schema,
     log_schema,
     schema,
     trend_schema,
 )
 
-NEWEST_REVISION = "0017"
+NEWEST_REVISION = "0018"
 """The revision of the schema that this software reads and writes."""
 
 OLDEST_REVISION = "0009"
@@ -31,6 +32,7 @@ SCHEMAS = (
     due_jobs,
     due_schema,
     feature_schema,
+    journal_schema,
     log_schema,
     trend_schema,
 )

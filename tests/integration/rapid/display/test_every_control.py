@@ -26,6 +26,7 @@ ONLY_FOR_PROGRAMS = {
     "DELETE /job/{request_id}",
 }
 TESTED_ELSEWHERE = {
+    "POST /api/nights/{day_obs}/retractions",  # See test_observer_overrides.py.
     "POST /api/exposures/{exposure_id}/acknowledged",  # It needs a move; see test_every_reader.py.
     "POST /api/exposures/{exposure_id}/detectors/{detector}/places",  # It needs pixels, and changes nothing that is stored.
 }
@@ -53,7 +54,7 @@ def choose_ccd(page: Page) -> None:
 
 def grade_first(page: Page) -> None:
     page.locator("#review [value=u]").click()
-    expect(page.locator("#review output")).to_contain_text("graded Usable")
+    expect(page.locator("#review output")).to_contain_text("Graded exposure 35")
 
 
 REASON = ("#order-reason", "a reason")
@@ -68,7 +69,7 @@ CONTROLS = {
     "restore": Control("POST /api/log/{entry_id}/restoration", LOG, f'article:has-text("to restore") {labelled("Restore")}', ["#with-history"]),
     "grade": Control("POST /api/log", f"/exposure/{FIRST + 33}", "#observer [data-mark=good]"),
     "review": Control("POST /api/nights/{day_obs}/grades", f"{NIGHT}?exposure={FIRST + 37}&f.seq_num=37", "#review [value=b]"),
-    "undo": Control("POST /api/nights/{day_obs}/retractions", f"{NIGHT}?exposure={FIRST + 35}", "#review [value=z]", [grade_first]),
+    "undo": Control("POST /api/changes/{change_id}/undo", f"{NIGHT}?exposure={FIRST + 35}", "#review [value=z]", [grade_first]),
     "limit": Control("POST /api/nights/{day_obs}/limits", NIGHT, "#limit-trial .primary", ["#limit-open", ("#limit-trial input", "2.5")]),
     "remove a limit": Control("DELETE /api/nights/{day_obs}/limits/{limit_id}", NIGHT, '#limit-notes p:has-text("Ellipticity") button'),
     "reprocess": Control("POST /api/requests", f"/exposure/{FIRST + 2}", "#reprocess-go", ["#reprocess", ("#again [type=text]", "why")]),
@@ -82,10 +83,10 @@ CONTROLS = {
     "apply": Control("PATCH /api/control", "/control", "#apply", ["#log button >> nth=0 >> xpath=../..", ("#f-pattern", "minimal")]),
     "save a drawing": Control("PATCH /api/control", "/control", "#save", ["button[data-mode=draw]", "#draw-all", ("#save-name", "mine")]),
     "delete a pattern": Control("DELETE /api/control/patterns/{name}", "/control", labelled("Delete spare")),
-    "undo a setting": Control("PATCH /api/control", "/control", CONFIRM, ['[aria-label="Undo version 3"]', REASON]),
+    "undo a setting": Control("POST /api/changes/{change_id}/undo", "/control", CONFIRM, ['[aria-label="Undo version 3"]', REASON]),
     "exclude a CCD": Control("POST /api/exclusions", "/control", "#x-apply", ["button[data-mode=exclude]", choose_ccd, ("#x-reason", "hot")]),
     "include": Control("DELETE /api/exclusions/{exclusion_id}", "/control", CONFIRM, ['#off tr:has-text("R22_S02") button', ("#end-reason", "cool")]),
-    "undo an exclusion": Control("DELETE /api/exclusions/{exclusion_id}", "/control", CONFIRM, ['[aria-label="Undo exclusion 1"]']),
+    "undo an exclusion": Control("POST /api/changes/{change_id}/undo", "/control", CONFIRM, ['[aria-label="Undo exclusion 1"]']),
     "request": Control("POST /api/requests", "/requests", "#send", [("#q-select-exposures", "2")]),
     "cancel a request": Control("DELETE /api/requests/{request_id}", "/requests", '#requests tr:has-text("next 3") button:text("Cancel")'),
     "campaign": Control("POST /api/campaigns", "/campaigns", "#begin", [("#c-run", "second"), ("#c-nights", str(DAY_OBS))]),

@@ -264,7 +264,9 @@ def test_a_command_sets_grades_that_the_status_shows_and_removes_them(stage):
     def run(*arguments):
         return CliRunner().invoke(app, arguments, env=env)
 
-    assert "Graded 3 exposures Bad" in run("night", "grade", "bad", "9..11", "--reason", "too soft").output
+    assert (
+        f"Graded 3 exposures of {DAY_OBS} Bad" in run("night", "grade", "bad", "9..11", "--reason", "too soft").output
+    )
     assert re.search("Graded Bad by .+: too soft\nComputed verdict: Good", run("status", str(FIRST + 9)).output)
     assert run("night", "grade", "bad", "1", str(FIRST + 99)).exit_code != 0
     for unknown in ("45", "45..50"):

@@ -21,15 +21,25 @@ from payloads.verdict.features.depth import measure_depth_mmag
 from payloads.verdict.features.models import Features
 from rapid.coordination.requests.archive import RequestArchive
 from rapid.errors import ConfigurationError, StoreError
+from rapid.stores.nightlog.models import group_notes
+from rapid.stores.nightlog.store import NightLog
 from rapid.stores.results import migrations
 from rapid.stores.results.damaged_rows import NOTE_METRIC
 from rapid.stores.results.engine import migrate_store
 from rapid.stores.results.migrations import METADATA, NEWEST_REVISION, progress, upgrade
 from rapid.stores.results.models import CalibState, ExposureSummary
+from rapid.stores.results.observer_limits import ObserverLimitStore
 from rapid.stores.results.store import open_results
 from tests.compatibility.archives import COMMITS
 from tests.support.installation import CAMERA
-from tests.support.older_results import VERSION_0_9, connect_directly, dump_tables, load_archived_store, open_migrated
+from tests.support.older_results import (
+    VERSION_0_9,
+    VERSION_0_10,
+    connect_directly,
+    dump_tables,
+    load_archived_store,
+    open_migrated,
+)
 from tests.support.postgres import empty_database
 from tests.support.waiting import TIMEOUT_S
 
@@ -243,3 +253,26 @@ def test_a_server_is_not_migrated_under_the_roles_of_another_version(name, is_ro
         else:
             migrate_store(url)
     assert execute(url, "SELECT version_num FROM alembic_version") == [("0011" if is_role else NEWEST_REVISION,)]
+
+
+def test_notes_on_ranges_and_limits_of_0_10_keep_their_meaning(url):
+    load_archived_store(url, VERSION_0_10)
+    execute(url, "DELETE FROM night_log")
+    for number, second in ((1, 0), (2, 20), (3, 40), (4, 59 + 60)):
+        values = f"'Cam', 20261120, {2026112000000 + number}, 'ann', '2026-11-21 03:0{second // 60}:{second % 60:02}', 'Dew.'"
+        execute(url, f"INSERT INTO night_log (camera, day_obs, exposure, author, created_at, text) VALUES ({values})")  # noqa: S608
+    columns = "camera, requirement, reason, author, created_at, value, day_obs, replaced_from, ended_at"
+    for limit in ("1, 10, 20, NULL", "2, 20, 30, NULL", "3, 30, NULL, '2026-11-22 00:00:00'", "4, 40, 30, NULL"):
+        values = f"'Cam', 'sky', '', 'ann', '2026-11-21 00:00:00', {limit}"
+        execute(url, f"INSERT INTO observer_limit ({columns}) VALUES ({values})")  # noqa: S608
+
+    with closing(open_migrated(url)) as results:
+        notes = group_notes(NightLog(results.engine).entries("Cam"))
+        assert [[entry.seq_num for entry in note.entries] for note in notes] == [[1, 2, 3], [4]]
+        limits = ObserverLimitStore(results.engine)
+        assert [[one.value for one in limits.list_in_force("Cam", day)] for day in (10, 20, 30, 40)] == [
+            [1],
+            [2],
+            [],
+            [],
+        ]

@@ -95,7 +95,7 @@ function showPhases() {
   const label = n > 1 ? el("span", { class: "dim" }, "set of CCDs") : el("span", { class: "dim" }, "This pattern selects the same CCDs in every exposure.");
   const group = el("div", { class: "segments", role: "group", "aria-label": "Phase", id: "phases" }, buttons);
   const hint = n > 1 && form.value("visit_mode") === "constant" ? el("span", { class: "dim" }, "Only set 0 is used, because the alternation is “constant”.") : null;
-  if (preview.text !== undefined) redraw($("#tools-preview"), label, ...(n > 1 ? [group] : []), ...(hint ? [hint] : []));
+  if (preview.text !== undefined) redraw($("#tools-preview"), label, ...(n > 1 ? [group] : []), ...(hint ? [hint] : []), el("span", { class: "dim" }, preview.shedding ?? ""));
   if (plane.mode !== "draw") setText($("#expression"), preview.expression ?? "");
 }
 
@@ -169,7 +169,8 @@ function showControl(document_) {
 }
 
 async function apply(patch, reason) {
-  if (patch.pattern && patch.pattern === preview.text?.trim() && preview.phases === 1) refuseOnlyExcluded(preview.detectors, "pattern");
+  const chosen = patch.pattern && await getJSON(`/api/patterns?expression=${encodeURIComponent(patch.pattern)}`).catch(() => null);
+  if (chosen?.phases === 1) refuseOnlyExcluded(chosen.detectors, "pattern");
   const document_ = await change("PATCH", `/api/control?reason=${encodeURIComponent(reason)}`, patch, { "If-Match": `"${control.version}"` });
   form.reset();
   showControl(document_);

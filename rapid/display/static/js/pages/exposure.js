@@ -291,7 +291,7 @@ const stream = new LiveStream({
     },
     position: (message) => viewer.marks.add(message),
     log: (message) => {
-      if (message.exposure_id === id || ["graded", "limit"].includes(message.what)) reload(); // No rows of a past night are sent.
+      if (message.exposure_id === id || ["graded", "limit", "undone"].includes(message.what)) reload(); // No rows of a past night are sent.
     },
     exclusions: () => reload(),
     returned: () => reload(),

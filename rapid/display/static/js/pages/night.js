@@ -456,7 +456,7 @@ stream = new LiveStream({
     },
     sources: (message) => showSources(message.sources),
     log: (message) => {
-      if (message.what === "limit") reload.now(); // A limit of another night may apply to this one too.
+      if (["limit", "undone"].includes(message.what)) reload.now(); // A limit of another night may apply to this one too.
       else if (!isLive && message.day_obs <= data.day_obs) reload.now(); // A grade changes the baselines, and so the hindsight of other exposures.
       if (message.day_obs !== data.day_obs) return;
       reloadFlags.now();

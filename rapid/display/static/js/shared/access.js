@@ -2,6 +2,8 @@
 
 import { $, below, el, getJSON, keep, kept, RequestError } from "./dom.js";
 import { namePerson } from "./people.js";
+import { makeChangeButton } from "./controls.js";
+import { attachReceipt, getReceipt, showOutcome, undoAddress } from "./receipt.js";
 import { sendOnce } from "./send_once.js";
 import { askForChange } from "../widgets/change_dialog.js";
 
@@ -23,17 +25,21 @@ async function ask(method, url, body, more = {}) {
   const response = await fetch(below(url), { method, headers, body: body === undefined ? undefined : JSON.stringify(body), signal: AbortSignal.timeout(20_000) }).catch(lost);
   const answer = response.status === 204 ? null : await response.json().catch(response.ok ? lost : () => null);
   if (!response.ok) throw new RequestError(response.status, answer);
-  return answer;
+  return attachReceipt(answer, response.headers);
 }
 
 /** Whether a link has signed the user in, who has not given a name yet. */
 export const lacksName = () => Boolean(kept("rapid.from_link") && kept(TOKEN) && !kept(NAME));
 
-/** Send a change, after asking for a missing name. */
+/** Send a change, after asking for a missing name, and show what it has done. */
 export async function change(method, url, body, headers = {}) {
   if (lacksName()) await askForName();
   if (lacksName()) throw new RequestError(401, { error: { code: "unauthorized", message: "Nothing was changed, because no name was given." } });
-  return changeAtOnce(method, url, body, headers);
+  const reply = await changeAtOnce(method, url, body, headers);
+  const { changeId, outcome } = getReceipt(reply);
+  const undo = () => change("POST", undoAddress(changeId));
+  if (outcome) showOutcome(outcome, changeId && makeChangeButton("Take back", undo));
+  return reply;
 }
 
 /**

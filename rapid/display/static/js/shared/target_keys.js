@@ -1,12 +1,12 @@
-// A filter that names a target selects it in all its spellings, and no other. The server says which these are.
+// The filter of a column with targets. The server says which targets it selects, as it does for every other reader.
 
 import { getJSON } from "./dom.js";
 
-/** @typedef {{target_keys: Record<string, string>}} Row */
+/** @typedef {{day_obs: number, target_keys: Record<string, string>}} Row */
 
 export class TargetKeys {
-  /** @type {Map<string, ?string>} The key of each typed name; null while it is being asked for. */
-  keys = new Map();
+  /** @type {Map<string, {nTargets: number, keys: ?Set<string>}>} By question; `keys` is null until the first answer. */
+  selections = new Map();
 
   /** @param {() => void} onAnswer Called when the filters should be applied again. */
   constructor(onAnswer) {
@@ -14,26 +14,26 @@ export class TargetKeys {
   }
 
   /**
-   * Return the test for a column's filter; null unless that is the whole name of one of the rows' targets.
+   * Return the test for a column's filter; null for other columns, for a range or a dash, and until the server has answered.
    * @param {string} column
    * @param {string} text
    * @param {Row[]} rows
    */
   select(column, text, rows) {
-    if (!rows.length || !(column in rows[0].target_keys) || /^\s*(-?\s*$|!)|\|/.test(text)) return null;
-    if (!this.keys.has(text)) {
-      this.keys.set(text, null);
-      getJSON(`/api/targets/key?name=${encodeURIComponent(text)}`).then(
-        (/** @type {string} */ key) => {
-          this.keys.set(text, key);
+    if (!rows.length || !(column in rows[0].target_keys) || /^\s*[-—]?\s*$|\.\./.test(text)) return null;
+    const query = String(new URLSearchParams({ day_obs: String(rows[0].day_obs), column, text }));
+    const nTargets = new Set(rows.map((row) => row.target_keys[column])).size;
+    const { keys = null, nTargets: nAsked = 0 } = this.selections.get(query) ?? {};
+    if (nAsked !== nTargets) {
+      this.selections.set(query, { nTargets, keys });
+      getJSON(`/api/targets/selection?${query}`).then(
+        (/** @type {string[]} */ selected) => {
+          this.selections.set(query, { nTargets, keys: new Set(selected) });
           this.onAnswer();
         },
-        () => this.keys.delete(text),
+        () => this.selections.delete(query),
       );
     }
-    const key = this.keys.get(text);
-    /** @param {Row} row */
-    const test = (row) => row.target_keys[column] === key;
-    return key && rows.some(test) ? test : null;
+    return keys && ((/** @type {Row} */ row) => keys.has(row.target_keys[column]));
   }
 }

@@ -6,7 +6,6 @@ import { el, getJSON, RequestError, setText } from "../shared/dom.js";
 import { dayObsOf } from "../shared/exposure_ids.js";
 import { findExposures } from "../shared/exposure_names.js";
 import { errorMessage } from "../shared/find.js";
-import { makeFieldError } from "../shared/form_errors.js";
 import { clock, utcMs } from "../shared/format.js";
 import { loadPanel } from "../shared/panel_loader.js";
 import { namePerson } from "../shared/people.js";
@@ -17,14 +16,13 @@ import { askForChange } from "./change_dialog.js";
  * The model `rapid.stores.nightlog.models.LogEntry`.
  * @typedef {{id: number, day_obs: number, exposure_id: ?number, short_name: string, lacks_results: boolean,
  *   author: string, created_at: string, text: string, flag: ?string, verdict: ?string, judged: ?string,
- *   replaces: ?number, retracted_at: ?string, retracted_by: ?string}} Entry
+ *   replaces: ?number, edited_by: ?string, retracted_at: ?string, retracted_by: ?string}} Entry
  */
 
 /** @typedef {Entry[]} Note The entries that say the same about one or several exposures. */
 /** @typedef {{entries: Entry[], notes: number[][]}} Log The model `rapid.display.api.nightlog.NightLogView`. */
 
 const MAX_TEXT_LENGTH = 4000;
-const MAX_EXPOSURES = 100;
 const FLAG_TITLES = {
   "": "no flag",
   questionable: "flag as questionable",
@@ -89,10 +87,18 @@ const makeLink = (entry) => el("a", { href: `/exposure/${entry.exposure_id}` }, 
  * @param {Note} note
  */
 function makeSubject(note) {
-  const [first, last] = [note[0], note[note.length - 1]];
+  const [first] = note;
   if (!first.exposure_id) return el("span", {}, "the night");
   if (note.length === 1) return makeLink(first);
-  const summary = el("summary", {}, `${note.length} exposures from ${first.short_name} to ${last.short_name}`);
+  const ids = new Set(note.map((entry) => entry.exposure_id));
+  const starts = note.filter((entry) => !ids.has(Number(entry.exposure_id) - 1));
+  const ends = note.filter((entry) => !ids.has(Number(entry.exposure_id) + 1));
+  const ranges = starts.map((start, index) => [...new Set([start.short_name, ends[index].short_name])].join(" to "));
+  const summary = el(
+    "summary",
+    {},
+    `${note.length} exposures${ranges.length > 1 ? ":" : " from"} ${ranges.join(", ")}`,
+  );
   const links = note.flatMap((entry) => [makeLink(entry), " "]);
   return el("details", {}, summary, links);
 }
@@ -114,6 +120,7 @@ function makeEntry(note, { withExposure, isReplaced, onChange }) {
     withExposure && lacksResults && el("span", { class: "warning" }, "▲ no results yet; check the number"),
     flag && el("span", { class: "flag", "data-flag": flag }, flag === "none" ? "flag removed" : flag),
     verdict && el("span", { class: "mark", "data-mark": verdict }, grade),
+    entry.edited_by && el("span", { class: "dim" }, `edited by ${namePerson(entry.edited_by)}`),
     entry.retracted_at && el("span", { class: "dim" }, end),
     !isReplaced && el("span", { class: "entry-buttons" }, makeEntryButtons(note, onChange)),
   ];
@@ -187,8 +194,6 @@ export function makeCommentForm(getDayObs, exposureId = null) {
   );
 
   let isForced = false;
-  /** @type {Set<string>} The entries of a range that are saved. After a failure, only the others are sent again. */
-  const saved = new Set();
   /** @param {boolean} isOffered */
   const offerToForce = (isOffered) => {
     isForced = isOffered;
@@ -196,25 +201,15 @@ export function makeCommentForm(getDayObs, exposureId = null) {
   };
   names.addEventListener("input", () => offerToForce(false));
 
-  async function listTargets() {
-    const ids = exposureId ? [exposureId] : (await findExposures(names.value, getDayObs(), "exposure_id")).exposure_ids;
-    if (ids.length > MAX_EXPOSURES) throw makeFieldError("exposure_id", `must name at most ${MAX_EXPOSURES} exposures`);
-    return ids.length ? ids.map((id) => ({ exposure_id: id })) : [{ day_obs: getDayObs() }];
-  }
-
   onSubmit(form, async () => {
-    for (const target of await listTargets()) {
-      const entry = { ...target, text: text.value, flag: flag.value || null };
-      if (saved.has(JSON.stringify(entry))) continue;
-      try {
-        await change("POST", "/api/log", { ...entry, force: isForced });
-      } catch (error) {
-        if (error instanceof RequestError && error.code === "unknown_exposure") offerToForce(true);
-        throw error;
-      }
-      saved.add(JSON.stringify(entry));
+    const ids = exposureId ? [exposureId] : (await findExposures(names.value, getDayObs(), "exposure_id")).exposure_ids;
+    const subject = ids.length ? { exposure_ids: ids } : { day_obs: getDayObs() };
+    try {
+      await change("POST", "/api/log", { ...subject, text: text.value, flag: flag.value || null, force: isForced });
+    } catch (error) {
+      if (error instanceof RequestError && error.code === "unknown_exposure") offerToForce(true);
+      throw error;
     }
-    saved.clear();
     form.reset();
     offerToForce(false);
   });

@@ -6,6 +6,7 @@ import { find } from "../shared/find.js";
 import { clock, DASH } from "../shared/format.js";
 import { loadPanel } from "../shared/panel_loader.js";
 import { namePerson } from "../shared/people.js";
+import { undoAddress } from "../shared/receipt.js";
 import { redraw } from "../shared/redraw.js";
 import { formatMinute, toNightTime } from "../shared/simulated_clock.js";
 import { changeSourceTitle, pluralize } from "../shared/titles.js";
@@ -38,23 +39,13 @@ const MAX_LINES = 200;
 const formatValue = (value) => (value && typeof value === "object" ? JSON.stringify(value) : String(value ?? DASH));
 
 /**
- * Return a merge patch with some values.
- * @param {Iterable<[string, unknown]>} valuesByPath
+ * Return a function that asks for a reason, and then has the server undo a change.
+ * @param {string | number} changeId
+ * @param {string} question
+ * @param {string} note
  */
-export function makePatch(valuesByPath) {
-  /** @type {Record<string, any>} */
-  const patch = {};
-  for (const [path, value] of valuesByPath) {
-    const names = path.split(".");
-    let node = patch;
-    for (const name of names.slice(0, -1)) {
-      node[name] ??= {};
-      node = node[name];
-    }
-    node[names[names.length - 1]] = value;
-  }
-  return patch;
-}
+const offerUndo = (changeId, question, note) => () =>
+  askForReason(question, (reason) => change("POST", undoAddress(changeId, reason)), { note });
 
 /**
  * @param {ControlChange} entry
@@ -73,11 +64,6 @@ function describeSetting({ version, before, after, ...entry }, titleOf) {
     ),
   );
   const values = paths.map((path) => `${titleOf(path)} becomes ${formatValue(before[path] ?? "unset")}`);
-  /** @param {string} reason */
-  const undo = (reason) => {
-    const query = new URLSearchParams({ reason: reason || `undo of version ${version}` });
-    return change("PATCH", `/api/control?${query}`, makePatch(paths.map((path) => [path, before[path] ?? null])));
-  };
   const note = `From the next exposure on, ${values.join(", and ")}.`;
   return {
     key: `version ${version}`,
@@ -87,22 +73,20 @@ function describeSetting({ version, before, after, ...entry }, titleOf) {
     source: changeSourceTitle(entry.door),
     changes,
     reason: entry.reason,
-    askToUndo: () => askForReason(`Undo version ${version}?`, undo, { note }),
+    askToUndo: offerUndo(`control-${version}`, `Undo version ${version}?`, note),
   };
 }
 
 /**
  * @param {string} name
  * @param {Exclusion[]} members What was excluded in one step.
+ * @param {?number} changeId That of its last change.
  * @returns {Line[]}
  */
-function describeExclusion(name, members) {
+function describeExclusion(name, members, changeId) {
   const [first] = members;
   const common = { version: null, source: "exclusion" };
   const isUndone = Boolean(first.valid_to && first.valid_to <= first.valid_from);
-  /** @param {string} reason */
-  const undo = (reason) =>
-    change("DELETE", `/api/exclusions/${first.id}?${new URLSearchParams({ group: "true", undo: "true", reason })}`);
   const note = "The exposures that were taken meanwhile are processed again.";
   const start = {
     ...common,
@@ -111,15 +95,11 @@ function describeExclusion(name, members) {
     author: namePerson(first.author),
     changes: [el("div", {}, "excluded ", el("b", {}, name))],
     reason: first.reason,
-    askToUndo: first.ended_at ? null : () => askForReason(`Undo the exclusion of ${name}?`, undo, { note }),
+    askToUndo: changeId && !first.ended_at ? offerUndo(changeId, `Undo the exclusion of ${name}?`, note) : null,
   };
   if (!first.ended_at || !first.valid_to) return [start];
 
-  const targets = members.map(({ detector, amp }) => (amp ? `${detector}/${amp}` : detector));
-  /** @param {string} reason */
-  const excludeAgain = (reason) =>
-    change("POST", "/api/exclusions", { targets, reason: reason || first.reason, valid_from: first.valid_to });
-  const since = `The exclusion continues from ${formatMinute(Date.parse(first.valid_to))} UTC.`;
+  const since = `The exclusion continues from ${formatMinute(Date.parse(first.valid_to))} UTC, to its former end.`;
   const end = {
     ...common,
     key: `end of exclusion ${first.id}`,
@@ -127,7 +107,7 @@ function describeExclusion(name, members) {
     author: namePerson(first.ended_by ?? ""),
     changes: [el("div", {}, isUndone ? "undid the exclusion of " : "included ", el("b", {}, name))],
     reason: first.end_reason ?? "",
-    askToUndo: () => askForReason(`Exclude ${name} again?`, excludeAgain, { note: since }),
+    askToUndo: changeId ? offerUndo(changeId, `Exclude ${name} again?`, since) : null,
   };
   return [end, start];
 }
@@ -154,7 +134,7 @@ function makeRow({ key, atMs, version, author, source, changes, reason, askToUnd
  */
 export function mountControlHistory(titleOf) {
   async function load() {
-    /** @type {[ControlChange[], {exclusions: Exclusion[], groups: {name: string, ids: number[]}[]}]} */
+    /** @type {[ControlChange[], {exclusions: Exclusion[], groups: {name: string, ids: number[], change: ?number}[]}]} */
     const [settings, { exclusions, groups }] = await Promise.all([
       getJSON(`/api/control/history?limit=${MAX_LINES}`),
       getJSON("/api/exclusions?history=true&limit=1000"),
@@ -162,10 +142,11 @@ export function mountControlHistory(titleOf) {
     const byId = new Map(exclusions.map((exclusion) => [exclusion.id, exclusion]));
     const lines = [
       ...settings.map((entry) => describeSetting(entry, titleOf)),
-      ...groups.flatMap(({ name, ids }) =>
+      ...groups.flatMap(({ name, ids, change: changeId }) =>
         describeExclusion(
           name,
           ids.flatMap((id) => byId.get(id) ?? []),
+          changeId,
         ),
       ),
     ];

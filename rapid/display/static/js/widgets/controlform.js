@@ -3,7 +3,7 @@
 import { makeChangeButton, onSubmit } from "../shared/controls.js";
 import { clearErrors } from "../shared/form_errors.js";
 import { redraw } from "../shared/redraw.js";
-import { makePatch } from "./control_history.js";
+import { makePatch } from "../shared/merge_patch.js";
 import { $, el, setText } from "../shared/dom.js";
 import { DASH } from "../shared/format.js";
 import { getCurrentNight } from "../shared/current_night.js";
@@ -135,6 +135,7 @@ export class ControlForm {
 
   /** Show another document and keep the changes in the draft. */
   show(document_) {
+    if (this.state && !same(this.state, document_.state)) this.say("");
     const edited = this.state ? this.edits() : this.editedBeforeLoad;
     this.state = document_.state;
     for (const [path, field] of this.fields) if (!edited.has(path)) field.write(at(this.state, path));
@@ -220,9 +221,8 @@ export class ControlForm {
   }
 
   patternIsGood() {
+    if (this.patternError) clearErrors(this.root.querySelector('[data-field="pattern"]'));
     this.patternError = "";
-    const box = this.root.querySelector('[data-field="pattern"]');
-    clearErrors(box);
     this.review();
   }
 

@@ -78,10 +78,12 @@ export class ExclusionPanel {
       ? [el("b", {}, names.slice(0, 12).join(" ") + (names.length > 12 ? ` and ${names.length - 12} more` : "")),
         ...this.shown.filter(({ members }) => members.some(isChosen)).map((one) => el("div", {}, el("span", { class: "state", "data-state": "excluded" }, `${nameOf(one)}: ${one.reason} (${namePerson(one.author)})`)))]
       : [el("span", { class: "dim" }, "Click CCDs to exclude them, or an excluded one to include it again.")]));
-    const [only] = names.length === 1 ? [...this.chosen] : [];
-    const amps = only === undefined ? [] : this.camera.amps?.[only] ?? [];
-    setOptions(this.amp, [el("option", { value: "" }, "whole CCD"), ...amps.map((name) => el("option", { value: name }, `amplifier ${name}`))]);
-    this.ampField.hidden = !amps.length;
+    const [first = [], ...others] = [...this.chosen].map((id) => this.camera.amps?.[id] ?? []);
+    const amps = first.filter((name) => others.every((ofOther) => ofOther.includes(name)));
+    // A chosen amplifier stays chosen, so that it never turns into whole CCDs.
+    const offered = new Set([...amps, ...(names.length && this.amp.value ? [this.amp.value] : [])]);
+    setOptions(this.amp, [el("option", { value: "" }, names.length > 1 ? `${names.length} whole CCDs` : "whole CCD"), ...[...offered].map((name) => el("option", { value: name }, `amplifier ${name}${names.length > 1 ? " of each" : ""}`))]);
+    this.ampField.hidden = !offered.size;
     const whole = off.filter((one) => one.amp === null);
     this.button.disabled = !names.length || whole.length === names.length;
     this.button.title = this.button.disabled && names.length ? "It is already excluded" : "";
@@ -94,10 +96,16 @@ export class ExclusionPanel {
     if (this.from.value.trim()) body.valid_from = this.from.value.trim();
     if (this.to.value.trim()) body.valid_to = this.to.value.trim();
     if (!body.reason.trim()) throw makeFieldError("reason", "give a reason; it is shown with the CCD");
-    await change("POST", "/api/exclusions", body);
-    this.reason.value = this.from.value = this.to.value = "";
-    this.choose([]);
-    await this.load();
+    const exclude = async () => {
+      await change("POST", "/api/exclusions", body);
+      this.reason.value = this.from.value = this.to.value = "";
+      this.choose([]);
+      await this.load();
+    };
+    const period = new URLSearchParams(Object.entries(body).filter(([name]) => name.startsWith("valid_")));
+    const note = body.valid_from && await getJSON(`/api/exclusions/reach?${period}`);
+    if (note) askForChange({ title: "Exclude from a past time on?", note, fields: [], actions: [["Exclude", exclude]] });
+    else await exclude();
   }
 
   /** Ask for a reason, then end an exclusion. */

@@ -4,15 +4,17 @@ import { change } from "../shared/access.js";
 import { makeChangeButton, onSubmit } from "../shared/controls.js";
 import { el, getJSON, setText } from "../shared/dom.js";
 import { errorMessage, find } from "../shared/find.js";
+import { day } from "../shared/format.js";
 import { loadPanel } from "../shared/panel_loader.js";
 import { namePerson } from "../shared/people.js";
 import { isPercent } from "../shared/percent.js";
 import { redraw } from "../shared/redraw.js";
 import { sizeUnit } from "../shared/sizes.js";
 import { pluralize } from "../shared/titles.js";
+import { askForChange } from "./change_dialog.js";
 
 /** @typedef {{requirement: string, limit: number}} Limit */
-/** @typedef {Limit & {n_checked: number, rejected: number[], n_kept: number, changes: Change[], n_bad: number[]}} Trial */
+/** @typedef {Limit & {n_judged: number, rejected: number[], n_kept: number, changes: Change[], n_bad: number[]}} Trial */
 /** @typedef {{before: string, after: string}} Change */
 
 /** @param {string} requirement */
@@ -24,13 +26,13 @@ const unitOf = (requirement) =>
   ({ image_quality: sizeUnit(), transparency: "%", sky: "× dark sky" })[requirement] ?? "";
 
 /** @param {Trial} trial */
-function describeEffect({ changes, n_bad: [nBadBefore, nBadAfter], n_checked: nChecked, n_kept: nKept }) {
+function describeEffect({ changes, n_bad: [nBadBefore, nBadAfter], n_judged: nJudged, n_kept: nKept }) {
   const counts = ["bad", "usable", "good"].flatMap((grade) => {
     const count = changes.filter(({ after }) => after === grade).length;
     return count ? [`${count} ${grade[0].toUpperCase()}${grade.slice(1)}`] : [];
   });
   const kept = nKept ? `; your grade keeps ${nKept} beyond it` : "";
-  const total = `${nBadAfter} of ${pluralize(nChecked, "exposure")} would be Bad, ${nBadBefore} now`;
+  const total = `${nBadAfter} of ${pluralize(nJudged, "exposure")} would be Bad, ${nBadBefore} now`;
   return `would ${counts.length ? `make ${counts.join(" and ")}` : "change no grade"}: ${total}${kept}`;
 }
 
@@ -106,14 +108,23 @@ export class LimitBar {
   }
 
   /**
+   * Set or remove a limit. Ask first if that changes other nights.
    * @param {string} method
    * @param {string} url
    * @param {Limit} [limit]
    */
   async send(method, url, limit) {
-    await change(method, url, limit && { requirement: limit.requirement, limit: limit.limit });
-    this.try(null);
-    this.reload.now();
+    const body = limit && { requirement: limit.requirement, limit: limit.limit };
+    const query = body ? `?requirement=${body.requirement}&limit=${body.limit}` : "";
+    const { other_nights: note } = await getJSON(`${url}/reach${query}`, { timeoutMs: 120_000 });
+    const apply = async () => {
+      await change(method, url, body);
+      this.try(null);
+      this.reload.now();
+    };
+    const verb = limit ? "Apply" : "Remove";
+    if (note) askForChange({ title: `${verb} this limit?`, note, fields: [], actions: [[verb, apply]] });
+    else await apply();
   }
 
   /** @param {Limit} limit */
@@ -123,15 +134,15 @@ export class LimitBar {
   }
 
   async load() {
-    /** @type {{accepted: {id: number, requirement: string, value: number, author: string}[], suggestion: ?Trial}} */
+    /** @type {{accepted: {id: number, requirement: string, value: number, author: string, day_obs: number}[], suggestion: ?Trial}} */
     const { accepted, suggestion } = await getJSON(this.url, { timeoutMs: 120_000 });
     /** @type {(label: string, onclick: () => void) => HTMLElement} */
     const button = (label, onclick) => el("button", { type: "button", onclick }, label);
-    const lines = accepted.map(({ id, requirement, value: limit, author }) =>
+    const lines = accepted.map(({ id, requirement, value: limit, author, day_obs: dayObs }) =>
       el(
         "p",
         {},
-        `Limit of ${namePerson(author)}: ${this.describe({ requirement, limit })}`,
+        `Limit of ${namePerson(author)}: ${this.describe({ requirement, limit })}, since ${day(dayObs)}`,
         makeChangeButton("Remove", () => this.send("DELETE", `${this.url}/${id}`), { "data-id": id }),
       ),
     );

@@ -1,17 +1,17 @@
 // Select exposures of a night, grade them at once, and undo that.
 
-import { askForName, changeAtOnce, lacksName } from "../shared/access.js";
-import { setText } from "../shared/dom.js";
+import { askForName, changeAtOnce, lacksName, showWho } from "../shared/access.js";
+import { RequestError, setText } from "../shared/dom.js";
 import { errorMessage, find } from "../shared/find.js";
 import { firstOf } from "../shared/format.js";
+import { getReceipt, undoAddress } from "../shared/receipt.js";
 import { pluralize } from "../shared/titles.js";
 
 /** @import { ExposureRow } from "../shared/types.js" */
 
 /**
  * @typedef {object} Grading
- * @property {?object} entries Those that it has written into the night log; null until they are saved.
- * @property {string} text
+ * @property {?string} changeId Null until it is saved.
  * @property {?number} [cursor] The cursor and the selection before it.
  * @property {number[]} [selected]
  */
@@ -75,6 +75,7 @@ export class Review {
     this.undoKey = `rapid.undo.${location.pathname.split("/night")[0]}.${dayObs}`;
     this.done = recallUndo(this.undoKey);
     this.listeners = listeners;
+    showWho();
     this.bar = find("#review");
     this.nameButton = find("#review-name");
     this.nameButton.addEventListener("click", () => askForName().then(() => this.update()));
@@ -112,7 +113,11 @@ export class Review {
 
   /** @param {ExposureRow[]} rows */
   show(rows) {
+    // If a filter hides the exposure that the cursor is on, its neighbour gets the cursor.
+    const { position } = this;
     this.rows = rows;
+    if (position >= 0 && this.position < 0)
+      this.cursor = rows[Math.min(position, rows.length - 1)]?.exposure_id ?? null;
     this.select(rows.filter((row) => this.selected.has(row.exposure_id)));
   }
 
@@ -158,10 +163,8 @@ export class Review {
   grade(verdict) {
     const { targets } = this;
     if (!targets.length) return;
-    const subject = targets.length === 1 ? targets[0].short_name : pluralize(targets.length, "exposure");
-    const text = `${subject} graded ${verdict[0].toUpperCase()}${verdict.slice(1)}`;
     /** @type {Grading} */
-    const grading = { entries: null, text, cursor: this.cursor, selected: [...this.selected] };
+    const grading = { changeId: null, cursor: this.cursor, selected: [...this.selected] };
     this.done.push(grading);
     this.restored = [];
 
@@ -174,14 +177,15 @@ export class Review {
     const body = { exposure_ids: targets.map((row) => row.exposure_id), verdict };
     this.send(async () => {
       try {
-        grading.entries = await changeAtOnce("POST", `${this.url}/grades`, body);
+        const { changeId, outcome } = getReceipt(await changeAtOnce("POST", `${this.url}/grades`, body));
+        grading.changeId = changeId;
+        for (const row of targets) this.failed.delete(row.exposure_id);
+        return outcome;
       } catch (error) {
         // It stays the step to undo, or the next Z would retract an older grade.
         for (const row of targets) this.failed.set(row.exposure_id, row.short_name);
         throw error;
       }
-      for (const row of targets) this.failed.delete(row.exposure_id);
-      return text;
     });
   }
 
@@ -195,14 +199,13 @@ export class Review {
       this.listeners.onMove();
     }
     this.send(async () => {
-      if (!last?.entries) return "Nothing to undo";
+      if (!last?.changeId) return "Nothing to undo";
       try {
-        await changeAtOnce("POST", `${this.url}/retractions`, last.entries);
+        return getReceipt(await changeAtOnce("POST", undoAddress(last.changeId))).outcome;
       } catch (error) {
-        this.done.push(last);
+        if (!(error instanceof RequestError && error.code === "cannot_undo")) this.done.push(last);
         throw error;
       }
-      return `Undone: ${last.text}`;
     });
   }
 
@@ -221,7 +224,7 @@ export class Review {
 
   rememberUndo() {
     try {
-      sessionStorage.setItem(this.undoKey, JSON.stringify(this.done.filter(({ entries }) => entries)));
+      sessionStorage.setItem(this.undoKey, JSON.stringify(this.done.filter(({ changeId }) => changeId)));
     } catch {
       // Without storage, undo lasts as long as the page.
     }
