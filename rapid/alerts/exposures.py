@@ -19,6 +19,7 @@ from rapid.definitions.camera.purposes import Purpose
 from rapid.definitions.exposure.arrival_stamp import ArrivalStamp, find_newest_exposure
 from rapid.definitions.exposure.ids import chronological_key, exposure_id_to_day_obs
 from rapid.definitions.exposure.purpose import find_purpose
+from rapid.definitions.exposure.simulated_clock import list_clock_readings, to_night_time
 from rapid.definitions.exposure.stored_metadata import StoredMetadata
 from rapid.definitions.exposure.times import as_utc, tai_to_utc
 from rapid.stores.alerts.models import MAX_READINGS, Alert, Order, Reading
@@ -369,7 +370,8 @@ class NewestExposures:
         if not is_overdue or not self._is_next_image_expected(newest, now - newest.summarised_at):
             return Reading(at=now, value=0)
         n_cadences = max(int((now - last_at).total_seconds() / find_cadence_s(beats)), 2)
-        return Reading(at=now, value=n_cadences, detail=f"{last_at:%H:%M} UTC")
+        shown_at = to_night_time(last_at, list_clock_readings([newest.values]))
+        return Reading(at=now, value=n_cadences, detail=f"{shown_at:%H:%M} UTC")
 
     def _is_next_image_expected(self, newest: AlertExposure, age: timedelta) -> bool:
         """Return whether another image is expected: in an unfinished sequence, or else at night or on sky until dawn."""

@@ -78,4 +78,6 @@ def _compare_others(metric: str, old: Scalar, new: Scalar, tolerance: AllowedDif
 
 
 def _format_excess(excess: float) -> str:
+    if math.isfinite(excess) and excess >= 1000:
+        return "more than 1000 times"
     return f"{excess:.3g} times" if math.isfinite(excess) else "more than"

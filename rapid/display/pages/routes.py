@@ -35,7 +35,7 @@ from rapid.job_queue.models import WorkerMode
 from rapid.stores.alerts.store import AlertStore
 from rapid.stores.results.models import IMPORTED_PIPELINE, QuarantineRecord, Scalar
 
-PAGES_IN_COMPUTER_TIME = frozenset({"cameras", "campaigns", "cluster", "requests"})
+PAGES_IN_COMPUTER_TIME = frozenset({"campaigns", "cluster", "requests"})
 """The pages that keep this computer's clock during a simulated night. Engineers compare their times with logs."""
 
 MISSING_VALUE_TEXT = "—"

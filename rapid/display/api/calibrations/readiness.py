@@ -33,9 +33,13 @@ def describe_readiness(
     tested: dict[str, set[int]] = {}
     names: dict[int, str] = {}
     fault_on_sky = ""
+    without_flat: dict[str, None] = {}
     for summary in sorted(summaries, key=lambda one: (one.exposure, one.is_build)):
         if summary.is_sky and summary.verdict:
             fault_on_sky = ". ".join(cause.text for cause in list_camera_faults(summary.verdict.causes_to_correct))
+            key = calib_key("flat", summary.metadata)
+            if not any(("flat", key, detector) in masters for detector in summary.finished):
+                without_flat[summary.metadata.physical_filter or "no filter"] = None
 
         physical_filter = summary.metadata.physical_filter if summary.image_type == "flat" else None
         name = " in ".join(filter(None, (summary.image_type, physical_filter)))
@@ -58,26 +62,31 @@ def describe_readiness(
     if not newest:
         return "No calibrations of this night show whether the camera is ready."
 
+    expected_by_name = {
+        name: read_expected_detectors(
+            camera, summary.control, {detector: status.state for detector, status in summary.detectors.items()}
+        )
+        for name, summary in last_exposures.items()
+    }
+    lacking = {name: _name(expected - tested[name], camera) for name, expected in expected_by_name.items()}
     for name, verdict in newest.items():
         if verdict.judgement is Judgement.BAD:
-            return f"The camera may not be ready, because the last {name} has failed. {verdict.reason}"
+            gap = f" It lacks {lacking[name]}." if lacking.get(name) else ""
+            return f"The camera may not be ready, because the last {name} has failed. {verdict.reason}{gap}"
     for name, verdict in newest.items():
-        if verdict.judgement is Judgement.CANNOT_TELL:
-            return f"It is not known whether the camera is ready, because the last {name} is not fully verified."
+        if lacking.get(name) or verdict.judgement is Judgement.CANNOT_TELL:
+            gap = f"lacks {lacking[name]}" if lacking.get(name) else "is not fully verified"
+            return f"It is not known whether the camera is ready, because the last {name} {gap}."
     for name, summary in last_exposures.items():
-        states = {detector: status.state for detector, status in summary.detectors.items()}
-        expected = read_expected_detectors(camera, summary.control, states)
-        if untested := expected - tested[name]:
-            return (
-                f"It is not known whether the camera is ready, because the last {name} lacks {_name(untested, camera)}."
-            )
-
+        expected = expected_by_name[name]
         key = calib_key(summary.image_type, summary.metadata)
         if without := {detector for detector in expected if (summary.image_type, key, detector) not in masters}:
             place = "" if without == expected else f" for {_name(without, camera)}"
             return f"The calibrations have passed, but no master {name} is in use{place}."
     if fault_on_sky:
         return f"The calibrations have passed, but the last exposure of the sky shows a fault. {fault_on_sky}."
+    if without_flat:
+        return f"The calibrations have passed, but no master flat is in use for {join_first(without_flat, limit=6)}."
     if kinds := " and ".join(sorted(set(unconfirmed_kinds))):
         return f"The camera is ready, but the new {kinds} shows a change, so each exposure compares it with the earlier one."
     for name, verdict in newest.items():

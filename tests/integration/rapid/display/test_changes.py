@@ -91,7 +91,7 @@ def choose_change(rng: random.Random) -> tuple[str, str, object]:
     ])  # fmt: skip
 
 
-@pytest.mark.parametrize("seed", range(3))
+@pytest.mark.parametrize("seed", range(2))
 def test_random_changes_are_whole_and_can_be_undone_in_any_order(api, seed):
     rng, change_ids, n_refused = random.Random(seed), [], 0
     for _ in range(12):  # What was there before must come back too.

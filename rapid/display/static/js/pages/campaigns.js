@@ -96,7 +96,7 @@ function showChosen() {
         el("button", { type: "button", id: "show-compare", onclick: () => reports.compareWith(one.selection.of, one.run) }, "Compare"))),
     el("div", { class: "counts" },
       makeCard("Exposures", `${one.progress.exposures_done} of ${one.progress.exposures_of ?? "?"}`, "finished"),
-      makeCard("CCDs", `${one.progress.done} of ${one.progress.of}`, isOver(one) ? "" : "so far"),
+      makeCard("CCDs", `${one.progress.done} of ${one.progress.of}`, one.answer?.n_before ? "since it was resumed" : isOver(one) ? "" : "so far"),
       one.answer ? makeCard("Results", one.answer.n_results, one.answer.n_before ? `already processed before: ${one.answer.n_before}` : "") : "",
       one.answer ? makeCard("Without a result", counted(one.answer.n_failed), "", one.answer.n_failed ? "warn" : null) : ""),
     el("div", { class: "columns" },

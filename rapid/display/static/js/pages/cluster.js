@@ -16,6 +16,7 @@ import { pluralize, workerModeNote } from "../shared/titles.js";
 const data = boot();
 const plane = new WorkPlane($("#plane"), data.camera, { onPick: (id) => highlight(id) });
 const detectorName = new Map(data.camera.detectors.map((place) => [place.id, place.name]));
+const nameJob = ({ job_id: id, detector }) => (detectorName.has(detector) ? id.replace(/\.\d+$/, ` ${detectorName.get(detector)}`) : id);
 let view = null;
 
 const state = (name, word) => el("span", { class: "state", "data-state": name }, word ?? name);
@@ -109,7 +110,7 @@ function showLetters() {
   setText($("#n-letters"), view.n_dead_letters > view.dead_letters.length ? `${view.dead_letters.length} of ${view.n_dead_letters}` : String(view.n_dead_letters));
   fill("#letters", [["Time (UTC)"], ["Job"], ["Reason", "wrap"], ["Attempts", "num"], [""]],
     view.dead_letters.map((letter) => keyedRow(letter.job_id, clock(utcMs(letter.at)),
-      el("a", { href: `/exposure/${letter.exposure_id}${letter.detector === null ? "" : `?detector=${letter.detector}`}` }, letter.job_id), `${letter.message} (${letter.code})`, String(letter.attempts),
+      el("a", { href: `/exposure/${letter.exposure_id}${letter.detector === null ? "" : `?detector=${letter.detector}`}` }, nameJob(letter)), `${letter.message} (${letter.code})`, String(letter.attempts),
       el("span", {}, el("button", { type: "button", "aria-label": `Retry ${letter.job_id}`, onclick: () => order({ kind: "retry", target: letter.job_id }, `Queue ${letter.job_id} again?`) }, "Retry…"),
         el("button", { type: "button", "aria-label": `Discard ${letter.job_id}`, onclick: () => order({ kind: "discard", target: letter.job_id }, `Discard ${letter.job_id} permanently?`) }, "Discard…")))), "No job has failed");
 }
@@ -160,7 +161,7 @@ async function loadFailures() {
   setText($("#n-failures"), String(failures.length));
   $("#failures").toggleAttribute("data-empty", !failures.length);
   redraw($("#failures"), ...(failures.length ? failures.map((failure) => el("details", { "data-key": failure.job_id },
-    el("summary", {}, el("span", { class: "state", "data-state": "failed" }, failure.job_id), ` ${failure.message} `, el("span", { class: "dim" }, failure.code)),
+    el("summary", {}, el("span", { class: "state", "data-state": "failed" }, nameJob(failure)), ` ${failure.message} `, el("span", { class: "dim" }, failure.code)),
     failure.exposure_id ? el("a", { href: `/exposure/${failure.exposure_id}${failure.detector === null ? "" : `?detector=${failure.detector}`}` }, "Open the exposure") : "",
     el("pre", { tabindex: 0 }, failure.traceback ?? "no traceback was kept"))) : [el("p", { class: "dim" }, "No job has failed.")]));
 }

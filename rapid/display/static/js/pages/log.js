@@ -16,7 +16,7 @@ let awaited = []; // The exposures that have an entry, but no results.
 
 /** Show the newest night, but stay at the former one while the user writes an entry for it. */
 async function followNight() {
-  const newest = (await getJSON("/api/now")).day_obs;
+  const newest = (await getJSON("/api/now")).day_obs ?? dayObs;
   const stays = newest !== dayObs && [...form.elements].some((field) => field.value);
   setText(note, stays ? `The night ${day(newest)} has begun. This entry still goes to ${day(dayObs)}; after it, the page shows the new night.` : "");
   if (!stays) dayObs = newest;

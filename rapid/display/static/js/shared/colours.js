@@ -5,6 +5,7 @@ const MAPS = {
   limited: "16264d 1f3a73 29509a 3a6ab8 4f82cc 9a48b4 b65cc6 d075d2 e598df f6c2ee",
   beyond: "7a2c92 a548b8 cb69cd e598df fbd6f4",
   signed: "62b4dc 3f7fae 2b3f63 7a62ac c08fd4",
+  level: "62b4dc 4a7f9f 4a4f57 86689f c08fd4",
   viridis:
     "440154 470d60 48186a 482374 472d7b 453781 424086 3e4989 3b528b 375b8d 33638d 2f6b8e 2c728e 297a8e 26828e 23898e 21918c " +
     "1f988b 1fa088 22a785 28ae80 32b67a 3fbc73 4ec36b 5ec962 70cf57 84d44b 98d83e addc30 c2df23 d8e219 ece51b fde725",

@@ -49,7 +49,7 @@ export class Blink {
     if (/^\d/.test(choice)) return rows.find((one) => one.seq_num === Number(choice))?.exposure_id ?? Number(choice);
     const at = rows.findIndex((one) => one.exposure_id === id);
     if (choice === "good") {
-      const good = rows.slice(at + 1).find((one) => one.headline.mark === "good" && one.is_sky && one.object_name === rows[at]?.object_name && one.physical_filter === rows[at]?.physical_filter);
+      const good = rows.slice(at + 1).find((one) => one.current.headline.mark === "good" && one.is_sky && one.object_name === rows[at]?.object_name && one.physical_filter === rows[at]?.physical_filter);
       if (!good) throw new Error("this night has no earlier good exposure of this target and filter");
       return good.exposure_id;
     }

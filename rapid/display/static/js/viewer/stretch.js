@@ -27,12 +27,14 @@ function tableOf(curve, colours) {
   return tables.get(key);
 }
 
-/** Dead amplifiers are darker than the sky by far more than its noise. If they hold the median, the other pixels set the levels. */
+/** Dead amplifiers are darker than the sky by far more than its noise. If they are a quarter or more, the other pixels set the levels. */
 function withoutDeadPixels(all) {
-  const bright = quantile(all.sorted, 0.95);
-  if (bright - all.median <= 300 * all.scatter) return all;
-  const live = statisticsOf(all.sorted.filter((value) => value > (all.median + bright) / 2));
-  return live.scatter > all.scatter && live.median - all.median > 20 * live.scatter ? live : all;
+  const [dark, high, bright] = [0.25, 0.9, 0.95].map((part) => quantile(all.sorted, part));
+  if (bright === dark) return all;
+  if (bright - dark <= 10 * (bright - high) && bright - all.median <= 300 * all.scatter) return all;
+  const live = statisticsOf(all.sorted.filter((value) => value > (dark + bright) / 2));
+  const dead = statisticsOf(all.sorted.filter((value) => value <= (dark + bright) / 2));
+  return live.scatter > dead.scatter && live.median - dead.median > 20 * live.scatter ? live : all;
 }
 
 /** Levels for the statistics of some pixels. On the sky, the background is dark, but its noise shows; otherwise the pattern fills the range. */

@@ -1,7 +1,7 @@
 // The buttons and menus above the picture. A control with `data-setting` shows and changes that setting of the view.
 
 import { findExposures, makeExposureName } from "../shared/exposure_names.js";
-import { $, el } from "../shared/dom.js";
+import { $, below, el } from "../shared/dom.js";
 import { isProcessed } from "./exposuredata.js";
 import { showHeader } from "./header_dialog.js";
 import { MaskPlanes } from "./mask_planes.js";
@@ -57,6 +57,7 @@ export class Toolbar {
     }
     this.maskPlanes.update(state, exposure?.picture.mask_planes ?? []);
     const ccds = exposure?.ccds ?? [];
+    Object.assign($("#save-fits"), { hidden: !ccds.some(isProcessed), href: below(`/api/exposures/${this.viewer.id}/image.fits?mask=true`) });
     const available = {
       "[value=calibrated]": exposure?.picture.has_calibrated,
       "[value=template]": exposure?.picture.has_template,

@@ -192,6 +192,13 @@ export class Viewer {
   }
 
   updateViewport() {
+    // A window of another size shows the same field.
+    const { view, window: before } = this.state;
+    const size = [this.canvas.clientWidth, this.canvas.clientHeight];
+    if (this.placed.length && size.every(Boolean)) {
+      if (view && before && !this.viewport) this.state.view = [view[0], view[1], view[2] * Math.min(size[0] / before[0], size[1] / before[1])];
+      this.state.window = view && size;
+    }
     this.viewport = this.placed.length ? new Viewport(this.orientation, this.state.view, this.canvas.clientWidth, this.canvas.clientHeight) : null;
   }
 

@@ -25,6 +25,7 @@ const choice = (titles) => ({ initial: Object.keys(titles)[0], read: (text) => (
 /** The default of each setting, and its reader, which returns undefined for an invalid text. */
 const SETTINGS = {
   view: { initial: null, read: (text) => numbersOf(text, 3, ([, , zoom]) => zoom > 0) }, // x and y in the plane, zoom; null shows all
+  window: { initial: null, read: (text) => numbersOf(text, 2, (sizes) => Math.min(...sizes) > 0) }, // width and height that the zoom refers to
   levels: { initial: null, read: (text) => numbersOf(text, 2, ([low, high]) => low < high) }, // null follows the visible pixels
   turn: { initial: 0, read: (text) => numbersOf(text, 1)?.[0] },
   blink: { initial: "previous", read: (text) => /^(previous|next|good|template|\d{1,15})$/.exec(text)?.[0] },

@@ -9,6 +9,7 @@ import { showNightState } from "./night_state.js";
 
 /** @import { Alert } from "../shared/alerts.js" */
 
+const PHONE = "(max-width: 760px)"; // The bar then has three short lines.
 const RELOAD_MS = 60_000; // in case an event was lost, or a silence has ended
 
 /** @param {Alert} alert */
@@ -38,6 +39,7 @@ function show(bar, alerts) {
   const [alert, ...others] = alerts.filter(({ silence }) => !silence);
   bar.hidden = !alert;
   bar.toggleAttribute("data-empty", !alert);
+  bar.toggleAttribute("data-silenced", !alert && alerts.length > 0);
   if (!alert) return;
   const { trouble } = alert;
   // An alert about exposures tells the start of the problem itself, which is before it was raised.
@@ -45,7 +47,9 @@ function show(bar, alerts) {
   bar.dataset.state = isCalling(alert) ? trouble.severity : "quiet";
   const isBrief = isToldByPage(alert);
   const nExposures = trouble.exposures.length > 1 ? `, ${trouble.exposures.length} exposures` : "";
-  const text = isBrief ? nameProblem(trouble) + nExposures : trouble.text;
+  const isActionOnly = trouble.action && matchMedia(PHONE).matches;
+  const story = isActionOnly ? `${nameProblem(trouble)}. ${trouble.action}` : trouble.text;
+  const text = isBrief ? nameProblem(trouble) + nExposures : story;
   bar.toggleAttribute("data-brief", isBrief);
   redraw(
     bar,

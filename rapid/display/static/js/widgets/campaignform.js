@@ -1,5 +1,6 @@
 // The form of a new campaign. It also shows its contents as JSON for scripts.
 
+import { choosePipelineForSettings } from "../shared/pipeline_settings.js";
 import { change } from "../shared/access.js";
 import { el, setText } from "../shared/dom.js";
 import { findExposures } from "../shared/exposure_names.js";
@@ -15,6 +16,7 @@ export class CampaignForm {
   constructor(root, facts, { onSent }) {
     Object.assign(this, { root, facts, onSent, inputs: new Map() });
     this.build();
+    choosePipelineForSettings(root);
     root.addEventListener("input", () => this.review());
     root.addEventListener("change", () => this.review());
     onSubmit(root, () => this.send());

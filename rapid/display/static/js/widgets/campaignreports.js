@@ -32,7 +32,7 @@ export class Reports {
   offer(runs) {
     for (const [id, preferred] of [["holes-run", this.wanted], ["compare-before", PROMPT], ["compare-after", this.wanted ?? runs[0]]]) {
       const select = $(`#${id}`);
-      setOptions(select, [PROMPT, ...runs].map((name) => el("option", { value: name }, runTitle(name))), select.value || preferred);
+      setOptions(select, (id === "compare-after" ? runs : [PROMPT, ...runs]).map((name) => el("option", { value: name }, runTitle(name))), select.value || preferred);
     }
     this.sayWhichNight();
   }
@@ -74,6 +74,7 @@ export class Reports {
     } catch (error) {
       if (signal.aborted) return;
       setText(note, "");
+      for (const table of note.closest(".panel").querySelectorAll("table")) table.replaceChildren();
       complaint.hidden = false;
       setText(complaint, error.message);
     } finally {
@@ -133,10 +134,10 @@ export class Reports {
     ] : []));
     const text = (value, key) => number(value, Math.max(quantityOf(key, this.camera).decimals, 3));
     redraw($("#changes"),
-      el("thead", {}, el("tr", {}, ["Metric", "Values", "Outside tolerance", "Largest difference / tolerance", found.before, found.after, "Change"].map((title, at) => el("th", { scope: "col", class: at ? "num" : null }, title)))),
+      el("thead", {}, el("tr", {}, ["Metric", found.before, found.after, "Change", "Outside tolerance", "Largest difference / tolerance"].map((title, at) => el("th", { scope: "col", class: at ? "num" : null }, title)))),
       el("tbody", {}, found.metrics.slice(0, MAX_LINES).map((one) => el("tr", {}, el("td", { title: one.metric }, el("span", { class: "state", "data-state": one.n_outside ? "partial" : "complete" }, quantityOf(one.metric, this.camera).title), el("div", { class: "dim mono" }, one.metric)),
-        [String(one.n), String(one.n_outside), one.worst === null ? "no tolerance" : number(one.worst, 2), text(one.median_before, one.metric), text(one.median_after, one.metric), text(one.median_change, one.metric)].map((cell) => el("td", { class: "num" }, cell)))),
-        more(found.metrics.length), found.metrics.length ? null : el("tr", {}, el("td", { colspan: 7, class: "dim" }, "No metrics to compare"))));
+        [text(one.median_before, one.metric), text(one.median_after, one.metric), text(one.median_change, one.metric), `${one.n_outside} of ${one.n}`, one.worst === null ? "no tolerance" : one.worst > 1000 ? "> 1000" : number(one.worst, 2)].map((cell) => el("td", { class: "num" }, cell)))),
+        more(found.metrics.length), found.metrics.length ? null : el("tr", {}, el("td", { colspan: 6, class: "dim" }, "No metrics to compare"))));
     const findings = found.findings.slice(0, MAX_LINES);
     redraw($("#findings"), ...(findings.length ? [
       el("thead", {}, el("tr", {}, ["Finding", "Where", "Details"].map((title) => el("th", { scope: "col" }, title)))),

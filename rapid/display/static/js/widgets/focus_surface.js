@@ -77,7 +77,7 @@ function makeMap({ parts, depth, unit }) {
       `bottom: ${(100 * (box.y0_mm - field.y0_mm)) / height}%`,
       `width: ${(100 * part.width_mm) / width}%`,
       `height: ${(100 * part.height_mm) / height}%`,
-      `background: rgb(${rgb("signed", 0.5 + part.offset / (2 * reach)).join(" ")})`,
+      `background: rgb(${rgb("level", 0.5 + part.offset / (2 * reach)).join(" ")})`,
     ].join("; ");
     const label = el(
       "span",
@@ -104,7 +104,7 @@ export function showSurface(surface) {
     makeFact(
       "Edge to edge",
       formatWithError(surface.tilt_span, surface.tilt_span_error, ""),
-      `${unit}; the depth of focus is ±${number(surface.depth, countDecimals(surface.depth))}`,
+      `${unit}; the depth of focus is ±${Number(surface.depth.toPrecision(2))}`,
       surface.tilt_effect === "matters" ? "warn" : null,
     ),
   );

@@ -8,7 +8,7 @@ import { makeFieldError } from "../shared/form_errors.js";
 import { pluralize } from "../shared/titles.js";
 import { askForChange, askForReason, STAY_OPEN, showNotice } from "./change_dialog.js";
 
-/** @typedef {{exposure_id: number, short_name: string, kind: string, is_master: boolean, outcome: ?string}} Subject */
+/** @typedef {{exposure_id: number, short_name: string, kind: string, is_master: boolean, physical_filter: ?string, outcome: ?string}} Subject */
 
 /** @type {Record<string, string[]>} Image types of the sequences that are not named after one. */
 const IMAGE_TYPES = { ramp: ["flat"], darks_and_flats: ["dark", "flat"] };
@@ -42,7 +42,10 @@ async function submit(spec) {
  * @param {string} sequence
  */
 function suggestInputs(subjects, sequence) {
-  const ofType = subjects.filter((one) => !one.is_master && (IMAGE_TYPES[sequence] ?? [sequence]).includes(one.kind));
+  const all = subjects.filter((one) => !one.is_master && (IMAGE_TYPES[sequence] ?? [sequence]).includes(one.kind));
+  // A master flat is for one filter.
+  const newestFlat = all.filter((one) => one.kind === "flat").sort((a, b) => b.exposure_id - a.exposure_id)[0];
+  const ofType = all.filter((one) => one.kind !== "flat" || one.physical_filter === newestFlat.physical_filter);
   const sound = ofType.filter((one) => one.outcome !== "fail");
   // If all have failed, the camera has changed, and a new calib is the remedy.
   const inputs = (sound.length ? sound : ofType).toSorted((a, b) => a.exposure_id - b.exposure_id);

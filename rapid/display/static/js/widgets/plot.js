@@ -278,7 +278,7 @@ function timeTicks([low, high], room) {
   const found = [];
   for (let at = Math.ceil(low / step) * step; at <= high; at += step) {
     const text = new Date(at).toISOString();
-    found.push({ at, text: step >= 1440 * MINUTE ? text.slice(0, 10) : text.slice(11, 16) });
+    found.push({ at, text: step >= 1440 * MINUTE || (high - low > 720 * MINUTE && at % (1440 * MINUTE) === 0) ? text.slice(0, 10) : text.slice(11, 16) });
   }
   return found;
 }

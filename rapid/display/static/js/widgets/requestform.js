@@ -1,5 +1,6 @@
 // The form of a new request. It also shows its contents as JSON for scripts.
 
+import { choosePipelineForSettings } from "../shared/pipeline_settings.js";
 import { change } from "../shared/access.js";
 import { getCurrentNight } from "../shared/current_night.js";
 import { $, el, setText } from "../shared/dom.js";
@@ -16,6 +17,7 @@ export class RequestForm {
   constructor(root, facts, { onSent }) {
     Object.assign(this, { root, facts, onSent });
     this.build();
+    choosePipelineForSettings(root);
     root.addEventListener("input", () => this.review());
     root.addEventListener("change", () => this.review());
     onSubmit(root, () => this.send());
