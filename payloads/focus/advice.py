@@ -40,7 +40,10 @@ MAX_COUNTER_FRACTION = 0.5
 
 This applies until a sweep has measured the depth of focus.
 """
+MIN_DRIFT_SIGMA = 2.0
+"""Significance from which the difference of two sweeps is a drift."""
 _RESET = "Was the focuser's counter reset?"
+_SWEEP = "Run a focus sweep."
 
 
 class FocusAction(StrEnum):
@@ -58,6 +61,8 @@ class FocuserAdvice:
 
     Attributes
     ----------
+    headline, basis
+        The first sentence, and the others.
     position, error
         The best position that is known, and its uncertainty. Only a sweep gives an uncertainty.
     growth
@@ -69,7 +74,8 @@ class FocuserAdvice:
     """
 
     action: FocusAction
-    message: str
+    headline: str
+    basis: str = ""
     position: float | None = None
     error: float | None = None
     current_position: float | None = None
@@ -77,13 +83,22 @@ class FocuserAdvice:
     is_after_wrong_move: bool = False
     is_unconfirmed: bool = False
 
+    @property
+    def message(self) -> str:
+        """All sentences."""
+        return f"{self.headline} {self.basis}".strip()
+
 
 @dataclass(frozen=True)
 class _Reference:
-    """A position that was in focus, with the conditions and the FWHM of that time. ``error`` comes from a sweep."""
+    """A position that was in focus, with the conditions and the FWHM of that time. ``error`` comes from a sweep.
+
+    ``drift`` is the distance by which later sweeps in other filters have found the focus to have moved.
+    """
 
     point: FocusPoint
     error: float | None = None
+    drift: float = 0.0
 
 
 @dataclass(frozen=True)
@@ -138,8 +153,8 @@ class _Follower:
             known, slope = reference.point, self._model.slope
             if (offset := self._model.find_offset(known.physical_filter, physical_filter)) is None:
                 continue
-            position, errors = known.position + offset[0], [offset[1]]
-            is_extrapolated = known.physical_filter != physical_filter
+            position, errors = known.position + reference.drift + offset[0], [offset[1]]
+            is_extrapolated = known.physical_filter != physical_filter or bool(reference.drift)
             if slope is not None and temperature_c is not None and known.temperature_c is not None:
                 change_c = temperature_c - known.temperature_c
                 position = position + slope.value * change_c
@@ -162,8 +177,17 @@ class _Follower:
         if self._find_mismatch(point) < 1 / MIN_SHARPNESS_MISMATCH:
             self._forget_positions()
         self.mismatch = 1.0
+        self._pass_on_drift(point, best.total_error_mm)
         self._references[point.physical_filter] = _Reference(point, best.total_error_mm)
         self.histories[point.physical_filter] = _FilterHistory([point])
+
+    def _pass_on_drift(self, best: FocusPoint, error: float) -> None:
+        """Move the references of all filters by as much as a sweep differs from the last one."""
+        expected = self.predict(best.physical_filter, best.temperature_c)
+        if expected is None or expected.error is None:
+            return
+        if abs(drift := best.position - expected.position) > MIN_DRIFT_SIGMA * math.hypot(error, expected.error):
+            self._references = {name: replace(old, drift=old.drift + drift) for name, old in self._references.items()}
 
     def _add_exposure(self, point: FocusPoint) -> None:
         if point.size is None:
@@ -184,7 +208,7 @@ class _Follower:
         history.accepted.append(point)
         if expected is not None and self._confirms_sweep(point, expected):
             known = replace(expected.reference.point, fwhm=point.fwhm)
-            self._references[point.physical_filter] = _Reference(known, expected.reference.error)
+            self._references[point.physical_filter] = replace(expected.reference, point=known)
             history.accepted = [point]
         is_new = has_moved or expected is None
         if is_new and point.ring_diameter is None and (expected is None or self._replaces(point, expected)):
@@ -257,21 +281,23 @@ def advise(
     """Return the advice for the next exposure; by default for the filter and the temperature of the newest one."""
     if not night.points:
         return FocuserAdvice(
-            action=FocusAction.SWEEP, message="No exposure of this night has a position of the focuser."
+            action=FocusAction.SWEEP, headline="No exposure of this night has a position of the focuser."
         )
     newest, follower = _without_elongation(night.points[-1]), _Follower(night, model)
     physical_filter = newest.physical_filter if physical_filter is None else physical_filter
     temperature_c = newest.temperature_c if temperature_c is None else temperature_c
-    unknown = FocuserAdvice(action=FocusAction.SWEEP, message="", current_position=newest.position)
+    unknown = FocuserAdvice(action=FocusAction.SWEEP, headline="", current_position=newest.position)
     is_same_filter = physical_filter == newest.physical_filter
     sweep = night.sweep_by_exposure.get(newest.exposure_id)
     if sweep is not None and sweep.best is None and is_same_filter:
-        return replace(unknown, message=f"The sweep has no best focus yet. Extend it to {sweep.open_side} positions.")
+        return replace(
+            unknown, headline="The sweep has no best focus yet.", basis=f"Extend it to {sweep.open_side} positions."
+        )
     if (expected := follower.predict(physical_filter, temperature_c)) is None:
         in_filter = f" in {physical_filter}" if physical_filter else ""
-        return replace(unknown, message=f"No exposure{in_filter} is known to be in focus. Run a focus sweep.")
+        return replace(unknown, headline=f"No exposure{in_filter} is known to be in focus.", basis=_SWEEP)
     if follower.mismatch < 1 / MIN_SHARPNESS_MISMATCH:
-        return replace(unknown, message=_describe_mismatch(follower.mismatch, _RESET))
+        return replace(unknown, headline=_describe_mismatch(follower.mismatch), basis=f"{_RESET} {_SWEEP}")
     history = follower.histories.get(physical_filter, _FilterHistory())
     is_measured = is_same_filter and sweep is None and newest.size is not None
     is_wrong, good_size = history.n_wrong > 0 and is_measured, expected.reference.point.size
@@ -284,23 +310,28 @@ def advise(
     tolerance = max(MIN_WORTHWHILE_DEPTHS * (model.depth or 0.0), expected.error or 0.0, unit.resolution / 2)
     if is_wrong or abs(newest.position - expected.position) > tolerance:
         if is_same_filter and follower.mismatch > MIN_WIDTH_MISMATCH and not newest.ring_diameter:
-            return replace(advice, message=_describe_mismatch(follower.mismatch, "A move would not explain that."))
+            remark = f"A move would not explain that. {_SWEEP}"
+            return replace(advice, headline=_describe_mismatch(follower.mismatch), basis=remark)
         if not (model.depth or newest.ring_diameter) and _is_counter_reset(advice, unit):
-            return replace(unknown, message=f"The stars are too sharp for so large a move. {_RESET} Run a focus sweep.")
+            return replace(unknown, headline="The stars are too sharp for so large a move.", basis=f"{_RESET} {_SWEEP}")
         if is_return and history.n_wrong == 1 and not (newest.ring_diameter or newest.has_flat_tops):
-            message = "The stars are wider since the focuser moved, from seeing or focus. Take another exposure."
-            return replace(advice, action=FocusAction.STAY, message=message, is_unconfirmed=True)
+            headline, basis = (
+                "The stars are wider since the focuser moved, from seeing or focus.",
+                "Take another exposure.",
+            )
+            return replace(advice, action=FocusAction.STAY, headline=headline, basis=basis, is_unconfirmed=True)
         return replace(
-            advice, action=FocusAction.MOVE, message=f"Set the focuser to {unit.format(expected.position)}. {basis}"
+            advice,
+            action=FocusAction.MOVE,
+            headline=f"Set the focuser to {unit.format(expected.position)}.",
+            basis=basis,
         )
     recent_sizes = [point.size or 0.0 for point in history.accepted[-2:]]
     if is_measured and (newest.ring_diameter or min(recent_sizes) >= MIN_WRONG_MOVE_GROWTH * (good_size or math.inf)):
-        message = (
-            f"The FWHM has grown by {100 * ((growth or 1.0) - 1.0):.0f} %, from seeing or focus. Run a focus sweep."
-        )
-        return replace(advice, message=message)
+        headline = f"The FWHM has grown by {100 * ((growth or 1.0) - 1.0):.0f} %, from seeing or focus."
+        return replace(advice, headline=headline, basis=_SWEEP)
     return replace(
-        advice, action=FocusAction.STAY, message=f"Leave the focuser at {unit.format(newest.position)}. {basis}"
+        advice, action=FocusAction.STAY, headline=f"Leave the focuser at {unit.format(newest.position)}.", basis=basis
     )
 
 
@@ -311,9 +342,9 @@ def _is_counter_reset(advice: FocuserAdvice, unit: FocuserUnit) -> bool:
     return unit.name == "steps" and is_far and (advice.growth or math.inf) < MIN_WIDTH_MISMATCH
 
 
-def _describe_mismatch(mismatch: float, remark: str) -> str:
+def _describe_mismatch(mismatch: float) -> str:
     ratio = f"{max(mismatch, 1 / mismatch):.1f} times as {'wide' if mismatch > 1 else 'sharp'}"
-    return f"The stars are {ratio} as earlier sweeps predict for this position. {remark} Run a focus sweep."
+    return f"The stars are {ratio} as earlier sweeps predict for this position."
 
 
 def _describe_basis(
@@ -328,6 +359,9 @@ def _describe_basis(
         if expected.reference.error is not None
         else f"No position is known to be better than {position}, which was used{when}."
     ]
+    if drift := expected.reference.drift:
+        direction = "higher" if drift > 0 else "lower"
+        sentences.append(f"Sweeps in another filter have since found the focus {unit.format(abs(drift))} {direction}.")
     if model.slope and temperature_c is not None and known.temperature_c is not None:
         change_c = round(temperature_c - known.temperature_c, 1)
         if change_c:

@@ -150,11 +150,25 @@ def _measure_temperature_range(anchors: Sequence[Anchor]) -> float:
     return max((max(values) - min(values) for values in by_night.values()), default=0.0)
 
 
+def _split_at_repeated_sweeps(anchors: Sequence[Anchor]) -> list[Anchor]:
+    """Return some anchors with a new zero point from each sweep on that repeats a filter, because the focus drifts."""
+    split: list[Anchor] = []
+    index, night, swept = -1, None, set[str]()
+    for anchor in sorted(anchors, key=lambda anchor: (anchor.night, anchor.exposure_id)):
+        if anchor.night != night or (anchor.error is not None and anchor.physical_filter in swept):
+            index, night, swept = index + 1, anchor.night, set()
+        if anchor.error is not None:
+            swept.add(anchor.physical_filter)
+        split.append(anchor._replace(night=index))
+    return split
+
+
 def _fit_terms(anchors: Sequence[Anchor], reference_filter: str, source: Source) -> tuple[Term | None, dict[str, Term]]:
     """Return the slope and the filter offsets that some anchors support, by linear least squares."""
     temperature_range = _measure_temperature_range(anchors)
     has_temperature = temperature_range > NEGLIGIBLE_TEMPERATURE_RANGE_C
     anchors = [anchor for anchor in anchors if not has_temperature or anchor.temperature_c is not None]
+    anchors = anchors if has_temperature else _split_at_repeated_sweeps(anchors)
     filters = sorted({anchor.physical_filter for anchor in anchors} - {reference_filter})
     if not (filters or has_temperature) or len(anchors) < 2:
         return None, {}

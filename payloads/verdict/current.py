@@ -48,6 +48,9 @@ class Currency(StrEnum):
     LATE = "late"
     """The next image is overdue."""
 
+    PAUSED = "paused"
+    """The observers have paused the night."""
+
     QUIET = "quiet"
     """No further image is expected: the night has ended, or the exposure is from an archive."""
 

@@ -199,9 +199,11 @@ class RuleEngine:
     def _keep_firing_or_resolve(self, episode: Episode, now: datetime) -> None:
         problem, rule = episode.problem, self._rules[episode.problem.rule]
         resolution = self._find_resolution(rule, problem, now)
-        if resolution in {Resolution.RECOVERED, Resolution.CORRECTED} and episode.is_held(
-            rule, self._rule_time(rule, now)
-        ):
+        exposure = self._exposures.get(problem.exposure_id)
+        may_relapse = resolution in {Resolution.RECOVERED, Resolution.CORRECTED} and not (
+            exposure and exposure.is_revised
+        )
+        if may_relapse and episode.is_held(rule, self._rule_time(rule, now)):
             readings = self._readings[rule.name].get(problem.subject) or problem.readings
             episode.problem = problem.as_history().model_copy(
                 update={"is_recovering": True, "readings": tuple(readings)}

@@ -71,6 +71,8 @@ class AlertExposure:
         The detectors on which a dead amplifier would have been detected.
     blind_spots
         As from `find_blind_spots`.
+    is_revised
+        Whether an observer or another limit has changed its verdict.
     """
 
     exposure_id: int
@@ -92,6 +94,7 @@ class AlertExposure:
     dead_amps: frozenset[str] = frozenset()
     examined_detectors: frozenset[int] = frozenset()
     blind_spots: dict[str, str] = field(default_factory=dict)
+    is_revised: bool = False
 
     @classmethod
     def from_summary(cls, summary: ExposureSummary) -> "AlertExposure":
@@ -140,11 +143,16 @@ class AlertExposure:
         return self.stamp.clock_epoch if self.stamp else 0
 
     @property
+    def exposed_at(self) -> datetime | None:
+        """The time at which it began by our clock. That is unknown in a replay or an archive."""
+        if abs(self.summarised_at - self.taken_at) > MAX_LIVE_DELAY:
+            return None
+        return self.taken_at - timedelta(seconds=StoredMetadata(self.values).exposure_time_s or 0.0)
+
+    @property
     def orders(self) -> list[Order]:
-        """Its actions, with the time at which it began by our clock. That is unknown in a replay or an archive."""
-        is_live = abs(self.summarised_at - self.taken_at) <= MAX_LIVE_DELAY
-        exposed_at = self.taken_at - timedelta(seconds=StoredMetadata(self.values).exposure_time_s or 0.0)
-        return [Order(**dict(action), exposed_at=exposed_at if is_live else None) for action in self.actions]
+        """Its actions, with `exposed_at`."""
+        return [Order(**dict(action), exposed_at=self.exposed_at) for action in self.actions]
 
     @property
     def is_defocused(self) -> bool:

@@ -3,7 +3,7 @@
 The head and ``rapid alerts try`` both use this class, so they find the same episodes. It has no clock and no I/O.
 """
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from datetime import datetime, timedelta
 
 from rapid.alerts.amplifiers import DeadAmplifiers
@@ -12,6 +12,7 @@ from rapid.alerts.decide import RuleEngine
 from rapid.alerts.expected_faults import ReportedAmplifiers, drop_converging_alignments
 from rapid.alerts.exposures import AlertExposure, NewestExposures
 from rapid.alerts.orders import note_carried_out
+from rapid.alerts.revisions import ExposureRevision
 from rapid.alerts.rhythm import AnnouncedVisit
 from rapid.alerts.rules import AlertRule, SystemValue
 from rapid.definitions.camera.models import Camera
@@ -31,6 +32,11 @@ class AlertMonitor:
         The last stored alert for each problem, so that the alerts continue after a restart.
     history
         The exposures that were processed before this monitor started.
+
+    Attributes
+    ----------
+    revisions
+        What has changed the verdicts since their summaries, by exposure id. Call `update_readings` after setting it.
     """
 
     def __init__(
@@ -52,6 +58,7 @@ class AlertMonitor:
         self._clock_error = ClockError()
         self._dead_amp_rule_names = {rule.name for rule in rules if rule.system is SystemValue.N_NEW_DEAD_AMPS}
         self._interrupted_at: datetime | None = None
+        self.revisions: Mapping[int, ExposureRevision] = {}
         dead_amp_alerts = [alert for alert in alerts if alert.problem.rule in self._dead_amp_rule_names]
         reported_exposure_ids = {alert.problem.exposure_id for alert in dead_amp_alerts}
         for exposure in sorted(history, key=lambda exposure: (exposure.is_master, exposure.taken_at)):
@@ -81,7 +88,11 @@ class AlertMonitor:
     def update_readings(self) -> None:
         """Pass the exposures to the rules."""
         tonight = self.recent.tonight
-        unexpected = drop_converging_alignments(tonight, pixel_arcsec=self._pixel_arcsec)
+        current = [
+            revision.apply(exposure) if (revision := self.revisions.get(exposure.exposure_id)) else exposure
+            for exposure in tonight
+        ]
+        unexpected = drop_converging_alignments(current, pixel_arcsec=self._pixel_arcsec)
         self.engine.set_exposures(list(self._reported_amps.drop_repeats(unexpected)))
         if tonight:
             self.engine.set_exposure_clock(tonight[-1])

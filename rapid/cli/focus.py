@@ -30,7 +30,7 @@ def focus(
 
     Example: rapid focus --filter R --json
     """
-    from rapid.coordination.verdicts.moves import mark_acknowledged
+    from rapid.coordination.verdicts.focus import read_focus_advice
     from rapid.stores.results.focus import FocusStore
 
     if temperature is not None and not -100.0 <= temperature <= 100.0:
@@ -42,8 +42,8 @@ def focus(
         print_result({"surface": surface}, "\n".join(map(one_line, _format_surface(surface, stores))), as_json=as_json)
         return
 
-    advice = store.advise(state, physical_filter=physical_filter, temperature_c=temperature)
-    advice = mark_acknowledged(advice, stores.results, stores.camera.name).model_copy(update={"surface": surface})
+    advice = read_focus_advice(stores.results, store, state, physical_filter=physical_filter, temperature_c=temperature)
+    advice = advice.model_copy(update={"surface": surface})
     print_result(advice, "\n".join(map(one_line, _format_lines(advice, stores))), as_json=as_json)
 
 

@@ -80,6 +80,7 @@ from rapid.display.path_prefix import PathPrefix
 from rapid.display.receipts import Receipts
 from rapid.display.repeated_changes import RepeatedChanges
 from rapid.display.settings import DisplaySettings
+from rapid.display.shared_replies import SharedReplies
 from rapid.display.site import CameraRouter, make_other_camera_settings
 from rapid.documents import from_attributes
 from rapid.errors import ConfigurationError
@@ -242,6 +243,7 @@ def create_app(
         dependencies=[Depends(access.check_host), Depends(check_parameters)],
     )
     app.state.access, app.state.readers = access, readers
+    app.add_middleware(SharedReplies, broadcaster=broadcaster)
     app.add_middleware(Receipts)
     app.add_middleware(RepeatedChanges, job_queue=job_queue, authenticate=access.authenticate)
     app.add_middleware(BodySizeLimit)

@@ -186,7 +186,6 @@ def read_handover(
     summaries: Sequence[ExposureSummary],
     alerts: Sequence[Alert],
     now: datetime,
-    earlier_alerts: Sequence[Alert] = (),
 ) -> Handover:
     """Return the handover of a night.
 
@@ -194,10 +193,9 @@ def read_handover(
     ----------
     summaries
         The summaries of all pipelines, because the wavefront metrics come from a pipeline of their own.
-    earlier_alerts
-        The alerts that earlier nights have left unsolved.
     """
     exposures = select_main_pipeline_summaries(summaries)
+    earlier_alerts = _read_earlier_unsolved(results, camera, day_obs, exposures)
     index_by_exposure = {summary.exposure: index for index, summary in enumerate(exposures)}
     sorted_summaries = sorted(
         (exposure_summary for exposure_summary in summaries if exposure_summary.exposure in index_by_exposure),
@@ -219,7 +217,7 @@ def read_handover(
         n_imported=sum(summary.imported_from is not None for summary in exposures),
         open_alerts=[alert.as_shown() for alert in alerts if alert.is_open],
         unsolved_alerts=list_unsolved(alerts, exposures),
-        earlier_alerts=list(earlier_alerts),
+        earlier_alerts=earlier_alerts,
         observer_grades=_read_quoted_grades(results, camera.name, [*alerts, *earlier_alerts]),
         clock_readings=list_clock_readings(summary.info for summary in exposures),
         exclusions=_read_exclusions(ExclusionStore(results.engine), camera, day_obs, exposures, now=now),
@@ -265,6 +263,20 @@ def list_unsolved(alerts: Sequence[Alert], exposures: Sequence[ExposureSummary])
         and alert.problem.severity is not Severity.NONE
         and alert.problem.exposure_id in since_good
     ]
+
+
+def _read_earlier_unsolved(
+    results: ResultsStore, camera: Camera, day_obs: int, exposures: list[ExposureSummary]
+) -> list[Alert]:
+    """Return the alerts that earlier nights have left unsolved. No night before the last Good exposure is read."""
+    nights = [night for night in results.list_days(camera.name) if night < day_obs][:MAX_EARLIER_NIGHTS]
+    alerts = [alert for night in nights for alert in AlertStore(results.engine).of_night(camera, night)]
+    for night in nights if any(alert.resolution in _UNSOLVED_RESOLUTIONS for alert in alerts) else ():
+        if not any(map(is_good_sky, exposures)):
+            with contextlib.suppress(StoreError):  # A damaged night fails alone.
+                summaries = load_compact_exposure_summaries(results, camera.name, night, run="prompt")
+                exposures = select_main_pipeline_summaries(summaries) + exposures
+    return list_unsolved(alerts, exposures)
 
 
 def read_unsolved(results: ResultsStore, camera: Camera) -> list[Alert]:

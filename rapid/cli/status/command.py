@@ -27,6 +27,9 @@ DISK_REFRESH_S = 300.0
 GRADES_REFRESH_S = 30.0
 """Interval at which --watch reads the grades again, which observers may have changed."""
 
+_WORRYING = frozenset({"waiting", "stopped", "unknown", "late"})
+"""The currencies of the newest verdict that need attention."""
+
 REFRESH_S = 2.0
 """Interval at which --watch updates its output if nothing happens."""
 
@@ -286,6 +289,8 @@ def status(
                 *(disk.describe() for disk in without_alert if disk.is_nearly_full),
             ]
             newest_exposure, recent = read_newest()
+            if recent.verdict and recent.verdict.current.currency in _WORRYING and not (problems or alerts):
+                problems = [recent.verdict.current.currency_note]
             if alerts and (verdict := newest_exposure.get("verdict")):
                 alerts = [line.replace(one_line(verdict["text"]), "see its verdict above.") for line in alerts]
             sections = [

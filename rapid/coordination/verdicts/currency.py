@@ -142,6 +142,8 @@ def judge_currency(
         currency, note = Currency.STOPPED, "The processing has stopped."
     elif is_archival or is_over:
         currency, note = Currency.QUIET, "No further image is expected."
+    elif night_state is NightState.PAUSED and (current.is_sky or (last is not None and now >= last.late_at)):
+        currency, note = Currency.PAUSED, "The night is paused."
     elif last is not None and now >= last.late_at and night_state is NightState.OBSERVING:
         currency, note = Currency.LATE, "The next image is overdue."
     later_ids = tuple(arrival.exposure_id for arrival in later)

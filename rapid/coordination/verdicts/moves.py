@@ -2,43 +2,24 @@
 
 from collections.abc import Sequence
 
-from payloads.focus.advice import FocusAction
-from payloads.verdict.actions import Advice
 from rapid.base.runtime.clock import utc_now
 from rapid.coordination.verdicts.decide import find_acknowledged, list_ordering_alerts, list_orders
+from rapid.coordination.verdicts.focus import make_focus_order, read_focus_advice
 from rapid.definitions.camera.models import Camera
 from rapid.errors import RefusedError
 from rapid.stores.alerts.models import Alert, Order
 from rapid.stores.alerts.store import AlertStore
-from rapid.stores.results.focus import FocusAdvice, FocusStore
+from rapid.stores.results.focus import FocusStore
 from rapid.stores.results.models import ExposureSummary
 from rapid.stores.results.store import ResultsStore
-
-
-def _make_focus_order(advice: FocusAdvice) -> Order | None:
-    if advice.action is not FocusAction.MOVE:
-        return None
-    text = advice.message.partition(". ")[0].removesuffix(".") + "."
-    return Order(code=Advice.SET_FOCUSER.code, text=text, value=advice.position, error=advice.error, unit=advice.unit)
-
-
-def mark_acknowledged(advice: FocusAdvice, results: ResultsStore, camera: str) -> FocusAdvice:
-    """Return the advice on the focus, with its move as history if somebody has acknowledged that."""
-    if (order := _make_focus_order(advice)) is None or advice.exposure_id is None:
-        return advice
-    alerts = AlertStore(results.engine).list_with_orders(camera, now=utc_now())
-    if (acknowledged := find_acknowledged(order, advice.exposure_id, alerts)) is None:
-        return advice
-    basis = advice.message.removeprefix(order.text)
-    message = f"The move is acknowledged. The advice at the time was “{acknowledged.text}”{basis}"
-    return advice.model_copy(update={"is_acknowledged": True, "message": message})
 
 
 def _list_moves(results: ResultsStore, camera: Camera, summary: ExposureSummary) -> list[Order]:
     moves = [order for order in list_orders(summary) if order.value is not None]
     if not camera.has_hexapod and camera.headers.focus is not None:
-        advice = FocusStore(results, camera).advise()
-        if advice.exposure_id == summary.exposure and (order := _make_focus_order(advice)):
+        store = FocusStore(results, camera)
+        advice = read_focus_advice(results, store, store.read_state())
+        if advice.exposure_id == summary.exposure and (order := make_focus_order(advice, summary)):
             moves += [] if any(map(order.repeats, moves)) else [order]
     return moves
 

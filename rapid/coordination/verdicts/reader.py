@@ -4,10 +4,13 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta
 
+from rapid.alerts.rhythm import AnnouncedVisit
 from rapid.base.runtime.clock import utc_now
 from rapid.base.runtime.iterables import group_by
 from rapid.coordination.health.findings import list_findings
 from rapid.coordination.health.reader import read_work
+from rapid.coordination.next_visit.schedule import N_ANNOUNCED_VISITS, make_schedule
+from rapid.coordination.next_visit.store import get_announced
 from rapid.coordination.verdicts.currency import (
     Arrival,
     choose_current_exposure,
@@ -48,17 +51,22 @@ class QueueNews:
         The exposures without any summary that are newer than all others, newest first.
     last_summarised
         The batch of the exposure before them; None if the job queue has none.
+    visits
+        The announced visits.
     """
 
     stoppage: str | None
     arrivals: Sequence[Arrival] = ()
     last_summarised: BatchState | None = None
+    visits: Sequence[AnnouncedVisit] = ()
 
 
 def read_queue_news(job_queue: JobQueueCommands) -> RedisOperation[QueueNews]:
     """Return whether a role has stopped, and which exposures wait."""
     work, now = (yield from read_work(job_queue.prefix)), utc_now()
     stoppage = find_stoppage(work.status, list_findings(work))
+    announced = yield from get_announced(job_queue.prefix, N_ANNOUNCED_VISITS)
+    visits = make_schedule(announced, queue_now_ms=work.status.now_ms, now=now)
     arrivals: list[Arrival] = []
     for keys in (yield from _list_newest_batches(job_queue)):
         states = []
@@ -66,11 +74,11 @@ def read_queue_news(job_queue: JobQueueCommands) -> RedisOperation[QueueNews]:
             states.append((yield from JobQueueCommands.state(job_queue, key)))  # noqa: PERF401 - a comprehension cannot yield
         batch = max(filter(None, states), key=lambda state: len(state.expected), default=None)
         if batch is None or batch.version:
-            return QueueNews(stoppage, arrivals, batch)
+            return QueueNews(stoppage, arrivals, batch, visits)
         arrived_at = now - timedelta(milliseconds=work.status.now_ms - batch.posted_ms)
         exposure_time_s = StoredMetadata(batch.info).exposure_time_s or 0.0
         arrivals.append(Arrival(batch.key.exposure_id, arrived_at, exposure_time_s=exposure_time_s))
-    return QueueNews(stoppage, arrivals)
+    return QueueNews(stoppage, arrivals, visits=visits)
 
 
 def _list_newest_batches(job_queue: JobQueueCommands) -> RedisOperation[list[list[BatchKey]]]:
@@ -104,7 +112,9 @@ def select_last_exposures(summaries: Sequence[ExposureSummary], *, now: datetime
     return select_main_pipeline_summaries(of_night)[::-1]
 
 
-def describe_stored_image(newest_first: Sequence[ExposureSummary], *, now: datetime) -> LastImage | None:
+def describe_stored_image(
+    newest_first: Sequence[ExposureSummary], *, now: datetime, visits: Sequence[AnnouncedVisit] = ()
+) -> LastImage | None:
     """Return the newest of some exposures as the last image. The times of their summaries stand for their arrivals."""
     if not newest_first or (last := newest_first[0]).gathered_at is None:
         return None
@@ -120,6 +130,7 @@ def describe_stored_image(newest_first: Sequence[ExposureSummary], *, now: datet
         info=last.info,
         is_sky=last.is_sky,
         earlier=sorted(earlier, key=lambda beat: beat.ended_at),
+        visits=visits,
     )
 
 
@@ -143,7 +154,7 @@ def read_situation(results: ResultsStore, camera: str, day_obs: int, news: Queue
     waiting = [arrival for arrival in news.arrivals if arrival.exposure_id not in stored_ids]
     chosen = choose_current_exposure([*waiting, *map(_make_arrival, stored)], now=now)
 
-    last = describe_stored_image(stored, now=now)
+    last = describe_stored_image(stored, now=now, visits=news.visits)
     if last and waiting:  # An image has just arrived, so none is overdue.
         last = last.model_copy(update={"late_at": datetime.max.replace(tzinfo=UTC)})
     night_state = NightStateStore(results.engine).current(camera).state

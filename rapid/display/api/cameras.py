@@ -1,5 +1,6 @@
 """The API behind the Cameras page: the newest exposure of each camera, with its verdict and its age."""
 
+import contextlib
 from collections.abc import Sequence
 from datetime import datetime
 from urllib.parse import quote
@@ -11,7 +12,13 @@ from payloads.verdict.current import CurrentVerdict
 from rapid.base.runtime.clock import utc_now
 from rapid.coordination.verdicts.decide import make_current_verdict
 from rapid.coordination.verdicts.last_image import LastImage
-from rapid.coordination.verdicts.reader import QueueNews, describe_stored_image, read_situation, select_last_exposures
+from rapid.coordination.verdicts.reader import (
+    QueueNews,
+    describe_stored_image,
+    read_queue_news,
+    read_situation,
+    select_last_exposures,
+)
 from rapid.definitions.camera.store import list_cameras
 from rapid.definitions.exposure.names import short_name_exposure
 from rapid.display.current_headline import ShownVerdict, show_verdict
@@ -20,6 +27,8 @@ from rapid.display.headline import Headline, HeadlineStatus, make_verdict_headli
 from rapid.display.live.reader import EventReader
 from rapid.display.live.summaries import read_hindsight
 from rapid.documents import NoExtraFieldsModel, from_attributes
+from rapid.errors import StoreError
+from rapid.job_queue.commands import JobQueueCommands
 from rapid.judging.hindsight import NO_HINDSIGHT, read_stored_hindsight
 from rapid.stores.alerts.night_state import NightState, NightStateStore
 from rapid.stores.results.due import NightKey
@@ -110,6 +119,12 @@ async def _read_served_camera(reader: EventReader) -> CameraState:
 async def _read_other_camera(reader: EventReader, camera: str, address: str) -> CameraState:
     """Return the state of a camera of which this display knows only the stored results, if any."""
     results, now = reader.results, utc_now()
+    news = QueueNews(stoppage=None)
+    with contextlib.suppress(StoreError):  # This display's account may have no access to that camera.
+        found = await reader.job_queue.connection.run(
+            read_queue_news(JobQueueCommands(reader.settings.redis_url, camera))
+        )
+        news = found if found.last_summarised or found.arrivals else news  # It may well use another Redis.
 
     def read() -> CameraState:
         stored = select_last_exposures(read_latest_summaries(results, camera, limit=N_RECENT_SUMMARIES), now=now)
@@ -119,13 +134,13 @@ async def _read_other_camera(reader: EventReader, camera: str, address: str) -> 
             return CameraState(camera=camera, address=address, headline=headline)
 
         night = NightKey(camera, stored[0].run, stored[0].day_obs)
-        situation = read_situation(results, camera, night.day_obs, QueueNews(stoppage=""))
+        situation = read_situation(results, camera, night.day_obs, news)
         summary = next((one for one in stored if one.exposure == situation.newest.exposure_id), stored[0])
         summary = (read_stored_hindsight(results, night) or NO_HINDSIGHT).revise_one(summary)
         current = show_verdict(
             make_current_verdict(summary.exposure, summary, situation), make_verdict_headline(summary.verdict)
         )
-        last = describe_stored_image(stored, now=now)
+        last = describe_stored_image(stored, now=now, visits=news.visits)
         return _make_state(summary, current, last, address=address, base_path=reader.settings.base_path)
 
     state = await reader.query_results(read)

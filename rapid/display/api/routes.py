@@ -187,8 +187,11 @@ async def _stream_events(reader: EventReader, after: str | None) -> AsyncIterato
         # Send the first bytes at once, so that the browser knows that it is connected.
         backend_states = [backend.model_dump(mode="json") for backend in reader.backend_health]
         last_image_json = None if (last_image := reader.last_image) is None else last_image.model_dump(mode="json")
+        broadcaster = reader.broadcaster
         sources = ServerSentEvent.make("sources", {"sources": backend_states, "last": last_image_json}).frame
         # A tab that is level with the browser's shared stream leaves its own one at the first heartbeat.
-        yield b"retry: 1000\n\n" + sources + subscriber.take_repeated() + heartbeat()
-        async for frame in subscriber.frames(heartbeat_s=reader.settings.heartbeat_s):
+        yield b"retry: 1000\n\n" + sources + subscriber.take_repeated() + heartbeat(broadcaster.revision)
+        async for frame in subscriber.frames(
+            heartbeat_s=reader.settings.heartbeat_s, get_revision=lambda: broadcaster.revision
+        ):
             yield frame

@@ -10,6 +10,7 @@ login are therefore woken only a few per iteration of the loop, so that other re
 
 import asyncio
 import json
+import time
 from collections import OrderedDict, deque
 from collections.abc import AsyncIterator, Callable, Iterator
 from contextlib import contextmanager
@@ -21,6 +22,9 @@ from rapid.job_queue.redis_operation import stream_position
 
 WAKEUPS_PER_ITERATION = 4
 """Number of browsers woken per iteration of the event loop. It is small, because a request needs dozens of iterations."""
+
+REVISION_DELAY_S = 0.1
+"""Time within which changes are announced together."""
 
 MAX_HISTORY_BYTES = 16_000_000
 """Maximum size of the events that are kept, all of which a browser may get at once. A visit of LSSTCam has about 1 MB."""
@@ -34,26 +38,28 @@ class ServerSentEvent:
     """The event id as a pair that sorts in stream order; None for an event without an id."""
     frame: bytes
     """The bytes to send."""
+    is_news: bool = True
+    """Whether it may change what a panel shows. The mere progress of jobs does not."""
     is_repeated: bool = False
     """Whether it has the position of the event before it, so that a browser with that id may have missed it."""
 
     @classmethod
-    def make(cls, kind: str, data: Any, *, event_id: str = "") -> "ServerSentEvent":
+    def make(cls, kind: str, data: Any, *, event_id: str = "", is_news: bool = True) -> "ServerSentEvent":
         """Encode a message. Only messages with an ``event_id`` are kept for browsers that reconnect."""
         id_line = f"id: {event_id}\n" if event_id else ""
         # Compact JSON has no line breaks, so one data line is enough.
         text = json.dumps(data, separators=(",", ":"), ensure_ascii=False)
         frame = f"{id_line}event: {kind}\ndata: {text}\n\n".encode()
-        return cls(position=stream_position(event_id) if event_id else None, frame=frame)
+        return cls(position=stream_position(event_id) if event_id else None, frame=frame, is_news=is_news)
 
 
-def heartbeat() -> bytes:
-    """Return a heartbeat with the server's time.
+def heartbeat(revision: int) -> bytes:
+    """Return a heartbeat with the server's time and the `EventBroadcaster.revision`.
 
     It is a named event rather than an SSE comment, because browsers do not pass comments to the page, and the page must
     notice when heartbeats stop.
     """
-    return ServerSentEvent.make("heartbeat", {"server_time": utc_now().isoformat()}).frame
+    return ServerSentEvent.make("heartbeat", {"server_time": utc_now().isoformat(), "revision": revision}).frame
 
 
 class _WakeQueue:
@@ -114,7 +120,7 @@ class BrowserSubscription:
         self.is_closed = True
         self._wakeup_event.set()
 
-    async def frames(self, *, heartbeat_s: float) -> AsyncIterator[bytes]:
+    async def frames(self, *, heartbeat_s: float, get_revision: Callable[[], int] = int) -> AsyncIterator[bytes]:
         """Yield bytes to send until closed, with a heartbeat after each silence of ``heartbeat_s``."""
         loop = asyncio.get_running_loop()
         while True:
@@ -133,7 +139,7 @@ class BrowserSubscription:
             finally:
                 timer.cancel()
             if not self._queue and not self.is_closed:
-                yield heartbeat()
+                yield heartbeat(get_revision())
 
 
 class EventBroadcaster:
@@ -158,6 +164,9 @@ class EventBroadcaster:
         self._wake_queue = _WakeQueue()
         self._history_start: tuple[int, int] = (0, 0)
         self._is_closed = False
+        self.revision = time.time_ns() // 1000
+        """It grows with every change, also across a restart. A page loads its panels again when it does."""
+        self._is_revision_due = False
 
     @property
     def n_browsers(self) -> int:
@@ -195,6 +204,19 @@ class EventBroadcaster:
             self._history_start = oldest.position or self._history_start
         for subscription in self._subscriptions:
             subscription.push(message)
+        if message.is_news:
+            self.raise_revision()
+
+    def raise_revision(self) -> None:
+        """Record that something has changed. The browsers hear of it shortly, and once for a burst of changes."""
+        self.revision += 1
+        if self._subscriptions and not self._is_revision_due:
+            self._is_revision_due = True
+            asyncio.get_running_loop().call_later(REVISION_DELAY_S, self._send_revision)
+
+    def _send_revision(self) -> None:
+        self._is_revision_due = False
+        self.publish(ServerSentEvent.make("revision", {"revision": self.revision}, is_news=False))
 
     def missed_since(self, event_id: str) -> list[ServerSentEvent] | None:
         """Return the messages after an id, or `None` if some were already dropped."""

@@ -64,6 +64,12 @@ class PeopleInput:
     night_state: NightState = NightState.OBSERVING
 
 
+def _is_news(update: ExposureUpdate) -> bool:
+    """Return whether an update has more than the progress of jobs."""
+    has_failure = any(cell.state == "failed" for cell in update.cells)
+    return update.is_new or update.products is not None or has_failure or not update.cells
+
+
 class EventReader:
     """Holds a camera's settings, stores and current night, and tells the browsers about its changes.
 
@@ -160,6 +166,7 @@ class EventReader:
 
         If Redis is down, only this display's browsers are notified, with a server-sent event named ``kind``.
         """
+        self.broadcaster.raise_revision()  # Shared replies end at once, and not only when the event returns.
         await self.read_people()
         try:
             await self.query_redis(self.job_queue.publish(event, data=data))
@@ -271,7 +278,9 @@ class EventReader:
             "problem": night.processing_problem,
             "last": None if last_image is None else last_image.model_dump(mode="json"),
         }
-        self.broadcaster.publish(ServerSentEvent.make("exposures", message, event_id=event_id), is_kept=True)
+        is_news = not event_id or any(map(_is_news, updates))
+        event = ServerSentEvent.make("exposures", message, event_id=event_id, is_news=is_news)
+        self.broadcaster.publish(event, is_kept=True)
 
     def set_available_roles(self, available_roles: AvailableRoles | None) -> None:
         """Record the available roles, and send changes to the browsers."""

@@ -1,7 +1,5 @@
 """The shift handover, a summary of what the next observer needs to know about a night, as JSON and above its log."""
 
-from functools import partial
-
 from fastapi import APIRouter, Response
 
 from rapid.base.runtime.clock import utc_now
@@ -11,12 +9,9 @@ from rapid.display.live.archive import NightArchive
 from rapid.display.live.summaries import read_night_summaries
 from rapid.display.pages.routes import DayParameter, PageRenderer, page_router, read_day
 from rapid.errors import StoreError
-from rapid.reports.handover import MAX_EARLIER_NIGHTS, Handover, is_good_sky, list_unsolved, read_handover
+from rapid.reports.handover import Handover, read_handover
 from rapid.reports.page import render_handover
-from rapid.stores.alerts.models import Alert
 from rapid.stores.alerts.store import AlertStore
-from rapid.stores.nightlog.night import select_main_pipeline_summaries
-from rapid.stores.results.models import ExposureSummary
 
 
 def handover_routes(archive: NightArchive, control_store: AsyncControlStore) -> APIRouter:
@@ -25,22 +20,10 @@ def handover_routes(archive: NightArchive, control_store: AsyncControlStore) -> 
     camera, reader, engine = archive.camera, archive.reader, archive.reader.results.engine
     alert_store = AlertStore(engine)
 
-    async def read_earlier_alerts(day_obs: int, exposures: list[ExposureSummary]) -> list[Alert]:
-        """Return the alerts that earlier nights have left unsolved. No night before the last Good exposure is read."""
-        alerts: list[Alert] = []
-        earlier_nights = [night.day_obs for night in await archive.nights() if night.day_obs < day_obs]
-        for night in earlier_nights[:MAX_EARLIER_NIGHTS]:
-            if any(map(is_good_sky, exposures)):
-                break
-            alerts += await reader.query_results(partial(alert_store.of_night, camera, night))
-            exposures = select_main_pipeline_summaries(await read_night_summaries(reader, night)) + exposures
-        return list_unsolved(alerts, exposures)
-
     @router.get("/api/nights/{day_obs}/handover", summary="What the next observer needs to know")
     async def handover(day_obs: DayObs) -> Handover:
         """Return open alerts, exclusions, CCD selections, the last focus, the transparency and the observers' notes."""
         summaries = await read_night_summaries(reader, day_obs)
-        earlier_alerts = await read_earlier_alerts(day_obs, select_main_pipeline_summaries(summaries))
 
         def read() -> Handover:
             now = utc_now()
@@ -54,7 +37,6 @@ def handover_routes(archive: NightArchive, control_store: AsyncControlStore) -> 
                 summaries=summaries,
                 alerts=alerts,
                 now=now,
-                earlier_alerts=earlier_alerts,
             )
 
         return await reader.query_results(read)

@@ -233,6 +233,7 @@ class PageRenderer:
                 camera=self._archive.camera_view,
                 day_obs=day_obs,
                 as_of=initial_state.as_of,
+                revision=self._archive.reader.broadcaster.revision,
                 heartbeat_s=self._settings.heartbeat_s,
                 last=initial_state.last,
                 clock_readings=None if name in PAGES_IN_COMPUTER_TIME else self._list_clock_readings(),

@@ -38,6 +38,7 @@ from rapid.head.alerts.arrivals import (
     is_foreign_file_error,
     read_modification_time,
 )
+from rapid.head.alerts.current_exposures import RevisionReader
 from rapid.head.alerts.external_values import ExternalValueReader
 from rapid.head.alerts.settings import AlertSettings
 from rapid.head.alerts.skipped_files import N_REMEMBERED_REASONS, SkippedFiles
@@ -107,6 +108,8 @@ class AlertService(LeaderService):
             context.camera.name, settings.rules, self._add_value, telemetry=settings.telemetry, kafka=settings.kafka
         )
         self._arrivals = ArrivalTracker()
+        self._revision_reader = RevisionReader(context.results, context.camera.name)
+        self._revision_lock = asyncio.Lock()
         self._refused_raws = StageProgress(Stage.ADMISSION, silence_s=math.inf)
         """New raws that get no job, because their camera's definition no longer holds."""
         self._failures = StageProgress(Stage.ALERTS, silence_s=MAX_FAILURE_GAP_S)
@@ -156,6 +159,7 @@ class AlertService(LeaderService):
         self._stored_conditions = None
         self._severities = _get_severities(alert.problem for alert in alerts if alert.is_open)
         await self._read_night_state()
+        await self._read_revisions()
         for rule in rules:
             if rule.system is SystemValue.N_UNREADABLE_RAWS and (last_reading := self._monitor.engine.newest(rule)):
                 self._n_unreadable = int(last_reading.value or 0)
@@ -199,12 +203,22 @@ class AlertService(LeaderService):
             if any(event.data.get("what") == NIGHT_STATE for event in events):
                 await self._read_night_state()
                 await self._evaluate()
+            if any(event.kind in {EventKind.LOG_CHANGED, EventKind.EXCLUSION_CHANGED} for event in events):
+                await self._read_revisions()
+                await self._evaluate()
             for key in await self._read_events(events):
                 summary = await asyncio.to_thread(
                     self._results.latest_summary, self._camera.name, key.exposure_id, pipeline=key.pipeline
                 )
                 if summary is not None:
                     await self._add_summary(summary)
+
+    async def _read_revisions(self) -> None:
+        async with self._revision_lock:
+            revisions = await asyncio.to_thread(self._revision_reader.read, self._monitor.recent.tonight)
+            if revisions != self._monitor.revisions:
+                self._monitor.revisions = revisions
+                self._monitor.update_readings()
 
     async def _add_summary(self, summary: ExposureSummary) -> None:
         if self._arrivals.is_foreign(summary.exposure) and has_no_results(summary):
@@ -355,6 +369,7 @@ class AlertService(LeaderService):
                 await self._read_night_state()  # in case its event was lost
                 await self._measure_arrivals(now, queue_now_ms=work.status.now_ms, started_ms=started_ms)
                 await self._measure_sources(now)
+            await self._read_revisions()  # The grades under a new limit follow its event.
             await self._evaluate()
             await asyncio.sleep(self._settings.measure_interval_s)
 

@@ -2,7 +2,7 @@
 
 import math
 from collections.abc import Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from datetime import datetime
 
 import sqlalchemy as sa
@@ -12,11 +12,10 @@ from payloads.focus.advice import FocusAction, FocuserAdvice, advise
 from payloads.focus.learning import FocusModel, Source, Term, learn_focus_model
 from payloads.focus.night import NightFocus
 from payloads.focus.points import FocuserUnit
+from payloads.focus.recognition import Sweep
 from payloads.focus.surface_models import FocusSurface
-from payloads.verdict.actions import Advice
 from payloads.verdict.features.units import convert_features
 from payloads.verdict.focus_points import read_focus_points
-from payloads.verdict.verdict import Verdict
 from rapid.base.runtime.lru_cache import LruCache
 from rapid.base.runtime.numbers import clamp
 from rapid.definitions.camera.models import Camera
@@ -24,7 +23,7 @@ from rapid.documents import NoExtraFieldsModel
 from rapid.errors import RefusedError
 from rapid.stores.results.feature_schema import exposure_features
 from rapid.stores.results.features import FeatureStore
-from rapid.stores.results.focus_surface import list_sweep_summaries, read_focus_surface
+from rapid.stores.results.focus_surface import is_in_window, list_sweep_summaries, read_focus_surface
 from rapid.stores.results.models import ExposureSummary
 from rapid.stores.results.sql import SqlStore
 from rapid.stores.results.store import ResultsStore
@@ -58,6 +57,8 @@ class FocusAdvice(NoExtraFieldsModel):
     current_position: int | float | None = Field(description="The position during the newest exposure.")
     unit: str = Field(description="`steps`, `µm` or `mm`.")
     message: str = Field(description="The advice and its basis, for people.")
+    headline: str = Field(description="The first sentence of the message.")
+    basis: str = Field(description="The rest of the message.")
     is_acknowledged: bool = Field(default=False, description="Whether somebody has acknowledged this move.")
     physical_filter: str | None = Field(description="The filter for which the advice holds.")
     temperature_c: float | None = Field(description="The temperature for which it holds.")
@@ -78,13 +79,6 @@ class FocusState:
 
     night: NightFocus
     model: FocusModel
-
-
-def _defer_to_verdict(advice: FocuserAdvice, verdict: Verdict) -> FocuserAdvice:
-    """Return the advice, but not to stay if the verdict orders a sweep. That knows the stars' profiles and the baselines."""
-    if advice.action is not FocusAction.STAY or verdict.withhold_early_advice().advice != Advice.SWEEP_FOCUS:
-        return advice
-    return replace(advice, action=FocusAction.SWEEP, message=f"{verdict.reason} {verdict.advice}")
 
 
 class FocusStore(SqlStore):
@@ -125,10 +119,10 @@ class FocusStore(SqlStore):
         same_telescope = [one for one in earlier.values() if not night.points or one.optics == night.optics]
         return FocusState(night, learn_focus_model([*same_telescope, night]))
 
-    def advise(
-        self, state: FocusState | None = None, *, physical_filter: str | None = None, temperature_c: float | None = None
-    ) -> FocusAdvice:
-        """Return the advice at the end of a night, by default the newest one.
+    def predict(
+        self, state: FocusState, *, physical_filter: str | None = None, temperature_c: float | None = None
+    ) -> FocuserAdvice:
+        """Return what the sweeps and the model say at the end of a night. `rapid.coordination.verdicts.focus` decides.
 
         Raises
         ------
@@ -137,16 +131,25 @@ class FocusStore(SqlStore):
         """
         if self._camera.has_hexapod:
             raise RefusedError(f"{self._camera.name} has no focuser. Its verdicts advise the moves of its hexapod.")
-        state, unit = state or self.read_state(), self.unit
-        newest = state.night.points[-1] if state.night.points else None
-        if newest is None and self._camera.headers.focus is None:
+        if not state.night.points and self._camera.headers.focus is None:
             raise RefusedError(
                 f"The definition of {self._camera.name} must name the focuser's position in headers.focus."
             )
-        advice = advise(state.night, state.model, unit, physical_filter=physical_filter, temperature_c=temperature_c)
-        summary = newest and self._results.latest_summary(self._camera.name, newest.exposure_id, run=self._run)
-        if newest and summary and summary.verdict and physical_filter in {None, newest.physical_filter}:
-            advice = _defer_to_verdict(advice, summary.verdict)
+        return advise(state.night, state.model, self.unit, physical_filter=physical_filter, temperature_c=temperature_c)
+
+    def read_newest_summary(self, state: FocusState) -> ExposureSummary | None:
+        """Return the summary of the last exposure of a night that has a position of the focuser."""
+        points = state.night.points
+        return (
+            self._results.latest_summary(self._camera.name, points[-1].exposure_id, run=self._run) if points else None
+        )
+
+    def describe(
+        self, state: FocusState, advice: FocuserAdvice, *, physical_filter: str | None, temperature_c: float | None
+    ) -> FocusAdvice:
+        """Return an advice with the model and the exposure that it rests on."""
+        unit, summary = self.unit, self.read_newest_summary(state)
+        newest = state.night.points[-1] if state.night.points else None
         offsets = {name: self._describe_term(term) for name, term in state.model.offsets.items()}
         return FocusAdvice(
             action=advice.action,
@@ -155,6 +158,8 @@ class FocusStore(SqlStore):
             current_position=None if advice.current_position is None else unit.round(advice.current_position),
             unit=unit.name,
             message=advice.message,
+            headline=advice.headline,
+            basis=advice.basis,
             physical_filter=physical_filter or (newest.physical_filter if newest else None) or None,
             temperature_c=newest.temperature_c if newest and temperature_c is None else temperature_c,
             exposure_id=newest.exposure_id if newest else None,
@@ -166,15 +171,21 @@ class FocusStore(SqlStore):
         )
 
     def read_newest_surface(self, state: FocusState) -> FocusSurface | None:
-        """Return the surface of best focus from the newest sweep that gives one, of the nights that `read_state` has read."""
+        """Return the surface of best focus from the newest sweep that gives one, of the nights that `read_state` has read.
+
+        A sweep of the whole sensor goes before any in a window.
+        """
         nights = [
             night for night in (*self._earlier_nights.values(), state.night) if night.optics == state.night.optics
         ]
-        sweeps = [sweep for night in nights for sweep in night.sweeps if sweep.best][-MAX_TRIED_SWEEPS:]
-        members = (
-            list_sweep_summaries(self._results, self._camera, sweep, run=self._run) for sweep in reversed(sweeps)
-        )
+        sweeps = [sweep for night in nights for sweep in night.sweeps if sweep.best][::-1]
+        tried = sorted(sweeps, key=self._is_in_window)[:MAX_TRIED_SWEEPS]
+        members = (list_sweep_summaries(self._results, self._camera, sweep, run=self._run) for sweep in tried)
         return next(filter(None, map(self.read_surface, members)), None)
+
+    def _is_in_window(self, sweep: Sweep) -> bool:
+        last = self._results.latest_summary(self._camera.name, sweep.points[-1].exposure_id, run=self._run)
+        return last is not None and is_in_window(self._camera, last)
 
     def read_surface(self, summaries: Sequence[ExposureSummary]) -> FocusSurface | None:
         """Return the surface of best focus from the exposures of a sweep. It is kept until they change."""

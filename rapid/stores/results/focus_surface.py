@@ -1,5 +1,6 @@
 """Fit the surface of best focus to the stored results of a sweep's CCDs."""
 
+import math
 from collections.abc import Iterable, Sequence
 
 from payloads.focus.recognition import Sweep
@@ -10,6 +11,11 @@ from rapid.definitions.camera.models import Camera
 from rapid.definitions.camera.readout_modes import camera_in_mode
 from rapid.stores.results.models import ExposureSummary
 from rapid.stores.results.store import ResultsStore
+
+MAX_WINDOW_FRACTION = 0.9
+"""Fraction of the sensor's area below which a readout is a window. Binning drops a few rows and columns."""
+
+WINDOW_NOTE = "This holds only within the window that the sweep has read out, and not for the whole sensor."
 
 
 def read_focus_surface(
@@ -23,7 +29,19 @@ def read_focus_surface(
     ]
     if not exposures:
         return None
-    return measure_focus_surface(exposures, camera_in_mode(camera, summaries[0].metadata.readout_mode))
+    surface = measure_focus_surface(exposures, camera_in_mode(camera, summaries[0].metadata.readout_mode))
+    if surface is None or not is_in_window(camera, summaries[0]):
+        return surface
+    return surface.model_copy(update={"note": f"{surface.note} {WINDOW_NOTE}"})
+
+
+def is_in_window(camera: Camera, summary: ExposureSummary) -> bool:
+    """Return whether an exposure has read out only a part of the sensor."""
+    whole_mm2, read_mm2 = (
+        math.prod(definition.by_id[camera.witness_detector].focal_plane_size_mm)
+        for definition in (camera, camera_in_mode(camera, summary.metadata.readout_mode))
+    )
+    return read_mm2 < MAX_WINDOW_FRACTION * whole_mm2
 
 
 def read_surface_metrics(

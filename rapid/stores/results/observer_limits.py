@@ -56,6 +56,14 @@ _OF_CAMERA = sa.select(*(_COLUMNS[name] for name in StoredLimit.model_fields)).w
 )
 
 
+def select_existing(limits: Iterable[StoredLimit], as_of: datetime | None = None) -> list[StoredLimit]:
+    """Return the limits that exist now, or that existed at some time."""
+    if as_of is None:
+        return [limit for limit in limits if limit.ended_at is None]
+    moment = as_utc(as_of)
+    return [one for one in limits if one.created_at <= moment and (one.ended_at is None or one.ended_at > moment)]
+
+
 def select_in_force(limits: Iterable[StoredLimit], day_obs: int) -> dict[LimitedQuantity, StoredLimit]:
     """Return the limit of a night on each quantity: that of the latest night up to this one."""
     ordered = sorted(limits, key=lambda limit: (limit.day_obs, limit.id))
@@ -117,13 +125,13 @@ class ObserverLimitStore(SoftDeleteStore):
             row = self._find(observer_limit, camera, limit_id, what="limit")
             raise EndedAlreadyError(f"{row.ended_by} has already removed this limit")
 
+    def list_history(self, camera: str) -> list[StoredLimit]:
+        """Return the limits of all nights, also those that were removed."""
+        return [StoredLimit(**row_to_fields(row)) for row in self._fetch(_OF_CAMERA, {"camera": camera})]
+
     def list_limits(self, camera: str, *, as_of: datetime | None = None) -> list[StoredLimit]:
         """Return the limits of all nights that exist now, or that existed at some time."""
-        limits = [StoredLimit(**row_to_fields(row)) for row in self._fetch(_OF_CAMERA, {"camera": camera})]
-        if as_of is None:
-            return [limit for limit in limits if limit.ended_at is None]
-        moment = as_utc(as_of)
-        return [one for one in limits if one.created_at <= moment and (one.ended_at is None or one.ended_at > moment)]
+        return select_existing(self.list_history(camera), as_of)
 
     def list_in_force(self, camera: str, day_obs: int, *, as_of: datetime | None = None) -> list[ObserverLimit]:
         """Return the limits for a night: at most one for each quantity."""

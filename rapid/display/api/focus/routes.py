@@ -6,7 +6,7 @@ from typing import Annotated, Any
 
 from fastapi import APIRouter, Query
 
-from rapid.coordination.verdicts.moves import mark_acknowledged
+from rapid.coordination.verdicts.focus import read_focus_advice
 from rapid.display.api.focus.assemble import has_wavefront, make_focus_night, make_wavefront_detail
 from rapid.display.api.focus.focuser import make_focuser_view
 from rapid.display.api.focus.models import FocusNight, WavefrontDetail
@@ -34,9 +34,7 @@ def focus_routes(reader: EventReader) -> APIRouter:
         night = make_focus_night(day_obs, summaries, state.night.sweeps, unit_mm=unit_mm)
         if state.night.points:
             by_exposure = {summary.exposure: summary for summary in summaries}
-            night.focuser = make_focuser_view(
-                state, mark_acknowledged(store.advise(state), results, camera), by_exposure
-            )
+            night.focuser = make_focuser_view(state, read_focus_advice(results, store, state), by_exposure)
         elif reader.camera.headers.focus is None:
             night.note = (
                 "For advice on the focus, name the focuser's position in headers.focus of the camera's definition."
@@ -65,9 +63,10 @@ def focus_routes(reader: EventReader) -> APIRouter:
 
         def read_advice() -> FocusAdvice:
             state = store.read_state()
-            advice = store.advise(state, physical_filter=physical_filter, temperature_c=temperature)
-            advice = advice.model_copy(update={"surface": store.read_newest_surface(state)})
-            return mark_acknowledged(advice, results, camera)
+            advice = read_focus_advice(
+                results, store, state, physical_filter=physical_filter, temperature_c=temperature
+            )
+            return advice.model_copy(update={"surface": store.read_newest_surface(state)})
 
         return await reader.query_results(read_advice)
 

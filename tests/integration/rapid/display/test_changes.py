@@ -229,3 +229,15 @@ def test_removing_a_limit_of_other_nights_asks_first(open_page, url, api):
     page.locator("#limit-notes button").click()
     expect(page.locator("dialog")).to_contain_text("4 grades there")
     assert api.get(f"{NIGHT}/limits").json()["accepted"]
+
+
+def test_the_pages_that_follow_a_change_share_one_reply_and_get_no_body_twice(api, monkeypatch):
+    monkeypatch.setattr("rapid.display.shared_replies.SHARED_FOR_S", TIMEOUT_S)
+    follows = {"Rapid-Follows": "1"}
+    first, second = (api.get("/exclusions", headers=follows).json()["next_exposure"] for _ in range(2))
+    assert first == second != api.get("/exclusions").json()["next_exposure"]
+
+    conditional = follows | {"If-None-Match": api.get(f"/log/{DAY_OBS}", headers=follows).headers["ETag"]}
+    assert api.get(f"/log/{DAY_OBS}", headers=conditional).status_code == 304
+    api.post("/log", json={"day_obs": DAY_OBS, "text": "Dew."})
+    assert "Dew." in api.get(f"/log/{DAY_OBS}", headers=conditional).text

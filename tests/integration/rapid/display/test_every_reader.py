@@ -150,6 +150,7 @@ READERS: dict[str, Callable[[Night], Reading]] = {
     "pages/now.js": lambda night: read_banner(night.page("/now")),
     "the title of Now": lambda night: read_title(night.page("/now")),
     "pages/exposure.js": lambda night: read_banner(night.page(f"/exposure/{night.exposure_id}")),
+    "the title of an exposure": lambda night: read_title(night.page(f"/exposure/{night.exposure_id}")),
     "pages/cameras.js": lambda night: read_card(night.page("/cameras")),
     "pages/night.js": lambda night: Reading(night.page("/night").locator(f'tr[data-id="{night.exposure_id}"] td.grade [data-mark]').get_attribute("data-mark")),
     "/api/now": lambda night: read_record(((now := night.get("/api/now").json())["held"] or now["exposure"])["row"]["current"]),
@@ -216,6 +217,10 @@ def play(night: Night) -> Iterator[tuple[str, Reading]]:
     yield "an acknowledgement", Reading("bad", False, True)
     night.restart_display()
     yield "a restart", Reading("bad", False, True)
+    night.send("PUT", "/api/night-state", state="paused", reason="wind")
+    yield "a pause", Reading("bad", False, False)
+    night.send("PUT", "/api/night-state", state="observing")
+    yield "the end of the pause", Reading("bad", False, True)
 
     for worker in stage.job_queue.workers():
         stage.job_queue.claim(WorkerSpec(worker_id=worker.worker_id, pinned=frozenset({999})))
@@ -254,6 +259,58 @@ def test_all_readers_agree_after_each_event(make_stage, open_page):
                     raise AssertionError(
                         f"After {event}, {name} says {readings[-1:]} instead of {expected}."
                     ) from error
+
+
+OPEN_PAGES = {
+    "/now": "#verdict .say, #verdict .because",
+    f"/exposure/{FIRST + len(FWHMS)}": "#verdict .say, #verdict .because, #comments",
+    f"/night/{DAY_OBS}": "#table td.grade, #limit-notes, #story",
+    f"/log/{DAY_OBS}": "#entries, #handover",
+    "/cameras": "#cameras .word",
+    "/focus": "#defocus, #advice",
+    "/calibrations": "#readiness, #subjects",
+    "/baselines": "main table",
+    "/control": "#off, #log, #in-force",
+    "/alerts": "#night-state",
+    "/cluster": "#failures",
+    "/requests": "#requests",
+    "/campaigns": "main table",
+}
+"""Each page, with its parts that do not count the seconds."""
+
+
+def test_a_page_that_was_left_open_shows_the_same_as_a_new_one(make_stage, open_page):
+    def read(page: Page, path: str) -> tuple[str, list[str]]:
+        texts = page.locator(OPEN_PAGES[path]).all_text_contents()
+        return page.title(), [re.sub(r" ?This verdict is .* old\.", "", text) for text in texts]
+
+    def make_changes(night: Night) -> Iterator[str]:
+        limit = night.send("POST", f"{NIGHT}/limits", requirement="image_quality", limit=1.1)
+        night.send("POST", "/api/log", exposure_id=night.exposure_id, text="Dew.", flag="questionable")
+        night.send("POST", "/api/exclusions", targets=["0/C00"], reason="noisy")
+        night.send("PATCH", "/api/control", timeouts={"gather_s": 9})
+        yield "some changes"
+        night.send("POST", f"/api/changes/{limit.headers['Rapid-Change']}/undo")
+        night.expose(len(FWHMS) + 1, verdict=make_defocus(60))
+        night.stage.post(len(FWHMS) + 2)
+        night.stage.fail(0)
+        night.stage.gather()
+        night.send("PUT", "/api/night-state", state="paused", reason="wind")
+        yield "an undo, a defocus, a failed job and a pause"
+
+    with ExitStack() as stack:
+        night = Night(make_stage("LATISS"), open_page, stack)
+        for path in OPEN_PAGES:
+            night.page(path)
+        for step in make_changes(night):
+            for path, page in night.pages.items():
+                fresh = open_page(night.url + path)
+                fresh.wait_for_load_state("load")
+                try:
+                    wait_until(lambda page=page, fresh=fresh, path=path: read(page, path) == read(fresh, path), path)
+                except (AssertionError, TimeoutError):
+                    assert read(page, path) == read(fresh, path), f"{path} after {step}"
+                fresh.close()
 
 
 def test_every_route_and_page_with_a_grade_is_a_reader(empty_display):

@@ -235,3 +235,15 @@ def test_a_sweep_that_begins_with_backlash_gives_best_focus(seed, backlash):
         telescope.counter_offset = min(BEST + 330 - backlash - position, 0)
         telescope.expose(position + telescope.counter_offset)
     assert telescope.advise().position == pytest.approx(BEST, abs=15)
+
+
+@pytest.mark.parametrize("has_own_sweep", [False, True])
+def test_a_drift_that_a_sweep_finds_in_one_filter_moves_the_others(has_own_sweep):
+    telescope = Telescope().sweep()
+    telescope.filter = "B"
+    if has_own_sweep:
+        telescope.sweep()
+    telescope.expose(*[telescope.best] * 5)
+    telescope.filter, telescope.counter_offset = "R", 60
+    advice = telescope.sweep().advise(physical_filter="B")
+    assert advice.position == pytest.approx(BEST + OFFSETS["B"] - 60, abs=15)

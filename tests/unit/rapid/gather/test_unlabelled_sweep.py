@@ -9,6 +9,7 @@ import sqlalchemy as sa
 from payloads.verdict.actions import Advice
 from payloads.verdict.verdict import Verdict
 from rapid.alerts.exposures import AlertExposure
+from rapid.coordination.verdicts.focus import read_focus_advice
 from rapid.definitions.camera.headers import FocusKey, HeaderKeys
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.exposure.translate import translate
@@ -60,7 +61,8 @@ def test_the_focuser_is_not_said_to_be_right_while_the_verdict_orders_a_sweep(tm
             if seq_num == len(positions_mm):
                 summary.verdict = Verdict(judgement="usable", reason="Probably defocus.", advice=ordered)
             results.put_summary(summary)
-        advice = FocusStore(results, load_camera(summary.camera)).advise()
+        store = FocusStore(results, load_camera(summary.camera))
+        advice = read_focus_advice(results, store, store.read_state())
     assert advice.action == action
     assert advice.message.startswith(
         "Leave the focuser" if action == "stay" else "Probably defocus. Run a focus sweep."

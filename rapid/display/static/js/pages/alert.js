@@ -105,6 +105,5 @@ async function load() {
   await Promise.all([showPicture(trouble.exposure_id), showAnalysis(alert.request_id)]);
 }
 
-const { later } = startLive({ anew: load, on: { requests: () => later() } });
-document.addEventListener("alertschange", later);
+startLive({ anew: load });
 showWho();

@@ -96,6 +96,6 @@ function showPermission() {
 const soundMenu = /** @type {HTMLSelectElement} */ (find("#sound"));
 soundMenu.value = chosenSound();
 soundMenu.addEventListener("change", () => chooseSound(soundMenu.value));
-document.addEventListener("alertschange", startLive({ anew: load }).later);
+startLive({ anew: load });
 showPermission();
 showWho();

@@ -162,10 +162,6 @@ async function load(signal) {
   find("#more-fields").hidden = !learned.has_more_fields;
 }
 
-const later = () => live.later();
-/** @param {{exposures: {products: ?object}[]}} message */
-const onExposures = ({ exposures }) => !document.hidden && exposures.some((update) => update.products) && later();
-const live = startLive({ anew: load, on: { log: later, exclusions: later, exposures: onExposures } });
+const live = startLive({ anew: load });
 search.addEventListener("input", live.later.now);
-document.addEventListener("visibilitychange", () => document.hidden || later());
 showWho();

@@ -12,7 +12,7 @@ import { makeDetectorTests } from "../widgets/detector_tests.js";
 import { makeChangeButton } from "../shared/controls.js";
 import { makeExposureLink } from "../shared/exposure_names.js";
 import { loadPanel } from "../shared/panel_loader.js";
-import { refreshTrends, showTrend, startTrends } from "../widgets/trends.js";
+import { showTrend, startTrends } from "../widgets/trends.js";
 import { VerdictPlane, wordOf } from "../widgets/verdictplane.js";
 import { showCalibPicture } from "../widgets/calib_picture.js";
 import { testTitle } from "../shared/titles.js";
@@ -270,18 +270,6 @@ document.addEventListener("themechange", () => plane.paint());
 startTrends(data.camera, { detector: detector ?? data.camera.witness_detector });
 const live = startLive({
   anew: load,
-  on: {
-    exposures: (message) => {
-      if (message.exposures.some((one) => one.products && (["bias", "dark", "flat"].includes(one.row.image_type) || one.row.has_build))) live.later();
-      if (message.exposures.some((one) => one.products)) refreshTrends();
-    },
-    exclusions: () => live.later(),
-    log: (message) => message.what === "trends" && refreshTrends(),
-    calibs: () => {
-      live.later();
-      refreshTrends();
-    },
-  },
   keys: onlyCcd === null ? { z: zoom, Escape: closeDetail } : {},
   help: onlyCcd === null ? [["Z", "zoom to a raft, and back"]] : [],
 });

@@ -3,7 +3,7 @@
 import { redraw } from "../shared/redraw.js";
 import { $, el, elsewhere, getJSON } from "../shared/dom.js";
 import { day, markOf, span, utcMs } from "../shared/format.js";
-import { STALE_WORDS } from "../widgets/currency.js";
+import { KINDS, STALE_WORDS } from "../widgets/currency.js";
 import { tooOld } from "../widgets/imageage.js";
 import { STATE_NAMES } from "../widgets/night_state.js";
 import { startLive } from "../shared/live.js";
@@ -15,7 +15,7 @@ function card(one) {
   const old = tooOld(one.last, now);
   if (old && one.night_state !== "observing") Object.assign(old, { mark: "quiet", word: STATE_NAMES[one.night_state] });
   const isLost = document.body.dataset.link === "lost";
-  const why = isLost ? "offline" : { waiting: "waiting", stopped: "stopped", unknown: "offline" }[one.current?.currency];
+  const why = isLost ? "offline" : KINDS[one.current?.currency];
   const stale = old ?? (why && { mark: "quiet", word: STALE_WORDS[why], was: `was ${one.headline.word.toLowerCase()}` });
   const [mark, { word }] = [stale?.mark ?? markOf(one.headline), stale ?? one.headline];
   const reason = [!old && why && one.current?.currency_note, stale && `The last exposure ${stale.was}.`, one.headline.reason].filter(Boolean).join(" ");
@@ -36,4 +36,4 @@ async function load() {
 }
 
 // Other cameras have their own events, so load their data at each heartbeat of this stream, every few seconds.
-const live = startLive({ anew: load, beats: () => live.later(), on: { exposures: () => live.later() } });
+const live = startLive({ anew: load, beats: () => live.later() });

@@ -153,6 +153,6 @@ new CampaignForm($("#form"), data, {
     choose(one.run);
   },
 });
-const live = startLive({ anew: load, on: { requests: () => live.later() }, keys: { Escape: () => choose(null) } });
+const live = startLive({ anew: load, keys: { Escape: () => choose(null) } });
 if (chosen) reports.choose(chosen);
 showWho();

@@ -190,17 +190,7 @@ const live = startLive({
     if (isFirstLoad) document.getElementById(location.hash.slice(1))?.scrollIntoView();
     isFirstLoad = false;
   },
-  on: {
-    exposures: (message) => {
-      viewLater();
-      if (message.exposures.some((one) => one.cells.some((cell) => cell.state === "failed"))) failuresLater();
-    },
-    cluster: () => {
-      viewLater();
-      failuresLater();
-    },
-    alert: quarantineLater,
-  },
+  on: { exposures: viewLater },
   beats: () => viewLater(),
 });
 live.stream.handlers.sources = ((shown) => (message) => {

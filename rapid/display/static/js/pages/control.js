@@ -11,7 +11,7 @@ import { $, boot, el, getJSON, setText } from "../shared/dom.js";
 import { ExclusionPanel } from "../widgets/exclusions.js";
 import { clock } from "../shared/format.js";
 import { PaintPlane } from "../widgets/paintplane.js";
-import { loadPanel } from "../shared/panel_loader.js";
+import { loadPanel, ON_DEMAND } from "../shared/panel_loader.js";
 import { startShell } from "../shared/shell.js";
 import { LiveStream, showSources } from "../shared/stream.js";
 import { pluralize } from "../shared/titles.js";
@@ -77,7 +77,7 @@ const previewLoader = loadPanel("the CCDs of the pattern", async (signal) => {
   if (plane.mode === "draw") showDrawing();
   showPhases();
   describe();
-});
+}, ON_DEMAND);
 
 let wait = null;
 
@@ -104,7 +104,7 @@ function showPhases() {
 const drawingLoader = loadPanel("the drawn pattern", async (signal) => {
   const found = drawing().length ? await getJSON(`/api/patterns/drawn?detectors=${drawing().join(",")}`, { signal }) : null;
   if (plane.mode === "draw") setText($("#expression"), found?.expression ?? "click or drag over CCDs to draw");
-});
+}, ON_DEMAND);
 
 function painted() {
   drawn = plane.selected;
@@ -230,18 +230,15 @@ stream = new LiveStream({
   after: data.as_of,
   heartbeatS: data.heartbeat_s,
   handlers: {
-    control: () => load(),
-    exclusions: () => exclusions.load().then(describe),
     exposures: (message) => {
       for (const { row } of message.exposures) showFaults(row);
-      if (message.exposures.some((one) => one.is_new)) exclusions.load().then(describe);
     },
     sources: (message) => showSources(message.sources),
     reset: loadPanel("the settings", async () => {
       const now = await getJSON("/api/now");
       await refresh();
       stream.resumeAfter(now.as_of);
-    }).now,
+    }, ON_DEMAND).now,
     returned: refresh,
   },
 });

@@ -22,7 +22,7 @@ import { ScaleBar } from "../widgets/scale.js";
 import { mountFlatLabel } from "../widgets/flat_label.js";
 import { makeActions } from "../widgets/verdict_actions.js";
 import { stateOf } from "../widgets/tiles.js";
-import { loadPanel } from "../shared/panel_loader.js";
+import { loadPanel, ON_DEMAND } from "../shared/panel_loader.js";
 import { startShell } from "../shared/shell.js";
 import { LiveStream, showSources } from "../shared/stream.js";
 import { summaryNumbers } from "../widgets/summarynumbers.js";
@@ -261,8 +261,8 @@ $("#gantt-whole").addEventListener("click", () => {
 });
 mountComments($("#comments"), id);
 mountObserver(() => view.row);
-const reloadEvidence = loadPanel("the verdict", showEvidence);
-const reload = loadPanel("the exposure", refresh);
+const reloadEvidence = loadPanel("the verdict", showEvidence, ON_DEMAND);
+const reload = loadPanel("the exposure", refresh, { isLoaded: true });
 const stream = new LiveStream({
   after: data.as_of,
   heartbeatS: data.heartbeat_s,
@@ -290,18 +290,12 @@ const stream = new LiveStream({
       if (update.products) reload.now();
     },
     position: (message) => viewer.marks.add(message),
-    log: (message) => {
-      if (message.exposure_id === id || ["graded", "limit", "undone"].includes(message.what)) reload(); // No rows of a past night are sent.
-    },
-    exclusions: () => reload(),
-    returned: () => reload(),
-    settling: ({ renewed }) => renewed.includes(view.row.day_obs) && reload(),
     sources: (message) => showSources(message.sources),
     reset: loadPanel("the exposure", async () => {
       const now = await getJSON("/api/now");
       await refresh();
       stream.resumeAfter(now.as_of);
-    }).now,
+    }, ON_DEMAND).now,
   },
 });
 
@@ -333,9 +327,9 @@ showAll();
 const hasView = location.hash.includes("=");
 reloadEvidence.now();
 if (hasView) viewer.panel.scrollIntoView({ block: "nearest" });
-loadPanel("the failed jobs", showFailures).now();
-loadPanel("the details of the exposure", showAbout).now();
-loadPanel("the timeline", showGantt, { onError: (error) => setText($("#gantt-note"), error.message) }).now();
+loadPanel("the failed jobs", showFailures, ON_DEMAND).now();
+loadPanel("the details of the exposure", showAbout, ON_DEMAND).now();
+loadPanel("the timeline", showGantt, { ...ON_DEMAND, onError: (error) => setText($("#gantt-note"), error.message) }).now();
 startReprocess($("#reprocess"), $("#again"), { id, pipeline: () => view.row.pipeline, names: (detector) => camera.detectors.find((place) => place.id === detector)?.name, opened: () => opened });
 const asked = new URLSearchParams(location.search).get("detector");
 if (asked !== null && /^\d+$/.test(asked)) open(Number(asked), { stays: hasView });

@@ -239,15 +239,4 @@ $("#front-choice").addEventListener("change", (event) => {
   showWavefront();
 });
 document.addEventListener("themechange", () => showAll());
-const live = startLive({
-  anew: load,
-  on: {
-    exposures: (message) => {
-      // Only these summaries can change the page: those with a focuser, a sweep, donuts or a wavefront.
-      const ours = message.exposures.some((one) => one.products && (data.focuser || night.focuser || one.row.is_for_focus || ["focus", "cwfs"].includes(one.row.image_type) || one.row.pipelines.some((name) => name.startsWith("wavefront"))));
-      const isNewNight = followsNow && message.exposures.some(({ row }) => row.day_obs > dayObs);
-      if (ours || isNewNight || (!$("#advice-panel").hidden && message.exposures.some((one) => one.products)) || (hasNoPlots() && message.exposures.some((one) => one.products || (one.row.version && !one.cells.length)))) live.later();
-    },
-    alerts: () => (night.focuser || night.sweeps.length) && live.later(),
-  },
-});
+startLive({ anew: load });

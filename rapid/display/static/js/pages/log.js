@@ -6,13 +6,12 @@ import { listNotes, makeCommentForm, makeEntries } from "../widgets/comments.js"
 import { $, below, boot, el, getHTML, getJSON, setText } from "../shared/dom.js";
 import { day } from "../shared/format.js";
 import { showDay, startLive } from "../shared/live.js";
-import { loadPanel } from "../shared/panel_loader.js";
+import { loadPanel, ON_DEMAND } from "../shared/panel_loader.js";
 
 const data = boot();
 const followsNow = !/\d{4}-?\d\d-?\d\d/.test(location.pathname);
 let dayObs = data.day_obs;
 let withHistory = false;
-let awaited = []; // The exposures that have an entry, but no results.
 
 /** Show the newest night, but stay at the former one while the user writes an entry for it. */
 async function followNight() {
@@ -41,7 +40,6 @@ async function load(signal) {
   }
   for (const [id, url] of [["csv", `/api/log/${dayObs}/csv`], ["json", `/api/log/${dayObs}`], ["report", `/night/${dayObs}/report`]]) $(`#${id}`).href = below(url);
   const { entries, notes, flags } = await getJSON(`/api/log/${dayObs}?history=${withHistory}`, { signal });
-  awaited = entries.filter((entry) => entry.lacks_results).map((entry) => entry.exposure_id);
   const nFlags = Object.keys(flags).length;
   const nNotes = listNotes({ entries, notes }).size;
   setText($("#n-entries"), `${nNotes} ${nNotes === 1 ? "entry" : "entries"}${nFlags ? `, ${nFlags} flagged` : ""}`);
@@ -57,7 +55,7 @@ const loadHandover = loadPanel("the handover", async () => {
     $("#handover").className = fresh.className;
     redraw($("#handover"), ...fresh.childNodes);
   }
-}, { onError: (error) => setText($("#handover"), error.message) });
+}, { ...ON_DEMAND, onError: (error) => setText($("#handover"), error.message) });
 
 $("#with-history").addEventListener("click", (event) => {
   withHistory = !withHistory;
@@ -68,18 +66,5 @@ const form = makeCommentForm(() => dayObs);
 const note = el("p", { role: "status" });
 $("#comment-form").append(form, note);
 for (const kind of ["input", "reset"]) form.addEventListener(kind, () => note.textContent && live.later());
-const live = startLive({
-  anew: load,
-  on: {
-    log: () => live.later(),
-    alerts: loadHandover,
-    control: loadHandover,
-    exclusions: loadHandover,
-    exposures: ({ exposures }) => {
-      if (followsNow && exposures.some(({ row }) => row.day_obs > dayObs)) live.later();
-      else if (exposures.some(({ row }) => row.version && awaited.includes(row.exposure_id))) live.later();
-      else if (exposures.some((update) => update.products)) loadHandover();
-    },
-  },
-});
+const live = startLive({ anew: load });
 showWho();

@@ -374,9 +374,9 @@ const story = loadPanel("the story of the night", () => timeline.loadStory(() =>
   filters = new Map([["seq_num", `${first}..${last}`]]);
   drawHead();
   arrange();
-})), { onError: (error) => setText($("#story"), error.message) });
+})), { isLoaded: true, onError: (error) => setText($("#story"), error.message) });
 let stream = null;
-const reloadFlags = loadPanel("the night log", loadFlags, { onError: (error) => setText($("#flags-note"), `The observers' flags could not be read: ${error.message}`) });
+const reloadFlags = loadPanel("the night log", loadFlags, { isLoaded: true, onError: (error) => setText($("#flags-note"), `The observers' flags could not be read: ${error.message}`) });
 
 startShell({
   offset: () => stream?.offsetMs ?? 0,
@@ -439,7 +439,7 @@ const reload = loadPanel("the night", async () => {
   isFirstLoad = false;
   checkColumns();
   if (query.get("focus") === "filter") $("#table thead input")?.focus();
-}, { onError: (error) => {
+}, { follows: () => !isLive, onError: (error) => { // The changed rows of the newest night are sent.
   loadError = error.message;
   paint();
 } });
@@ -452,25 +452,12 @@ stream = new LiveStream({
       const ours = message.exposures.map((update) => update.row).filter((row) => row.day_obs === data.day_obs);
       if (ours.length) learn(ours);
       else if (message.exposures.length) isLive = false; // The next night has begun.
-      if (ours.some((row) => row.version)) story();
     },
     sources: (message) => showSources(message.sources),
-    log: (message) => {
-      if (["limit", "undone"].includes(message.what)) reload.now(); // A limit of another night may apply to this one too.
-      else if (!isLive && message.day_obs <= data.day_obs) reload.now(); // A grade changes the baselines, and so the hindsight of other exposures.
-      if (message.day_obs !== data.day_obs) return;
-      reloadFlags.now();
-      story();
-    },
-    settling: ({ due, renewed }) => {
+    settling: ({ due }) => {
       $("#renewing").hidden = !due.includes(data.day_obs);
-      if (!renewed.includes(data.day_obs)) return;
-      if (isLive) story(); // Its changed rows have been sent.
-      else reload();
     },
-    exclusions: () => isLive || reload(),
     returned: () => reload(),
-    night: (message) => message.day_obs === data.day_obs && movie.look(),
     reset: reload.now,
   },
 });

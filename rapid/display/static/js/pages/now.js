@@ -13,7 +13,7 @@ import { linkPictureAndPlane, mosaicOf, Picture, productUrl } from "../widgets/p
 import { showPlots } from "../widgets/plots.js";
 import { PlaneFrame } from "../widgets/planeframe.js";
 import { ScaleBar } from "../widgets/scale.js";
-import { loadPanel } from "../shared/panel_loader.js";
+import { loadPanel, ON_DEMAND } from "../shared/panel_loader.js";
 import { startShell } from "../shared/shell.js";
 import { LiveStream, showHeld, showSources } from "../shared/stream.js";
 import { explainTile, showTile } from "../widgets/tiles.js";
@@ -467,7 +467,8 @@ const reload = loadPanel("the newest exposure", async () => {
   history.replaceState(null, "", addressOf(follows ? null : shown?.row.exposure_id));
   showAll();
   stream.resumeAfter(now.as_of);
-}, { onError: (error) => setText($("#night-note"), error.message) }).now;
+}, { isLoaded: true, follows: () => dayObs !== newestNight, onError: (error) => setText($("#night-note"), error.message) }).now; // The changed rows of the newest night are sent.
+loadPanel("the night log", () => dayObs && loadNotes(), { isLoaded: true });
 
 // ---- start ---------------------------------------------------------------------------------------
 
@@ -481,16 +482,10 @@ stream = new LiveStream({
       take(message.exposures);
     },
     sources: (message) => showSources(message.sources),
-    log: (message) => message.day_obs === dayObs && (dayObs === newestNight ? loadNotes().catch(() => {}) : reload()),
-    exclusions: () => dayObs !== newestNight && reload(),
     returned: () => reload(),
     settling: ({ due, renewed }) => {
       $("#renewing").hidden = !due.includes(dayObs);
-      if (!renewed.includes(dayObs)) return;
-      updateLastHour();
-      isStoryOld = true;
-      // Only the newest night's rows are sent when they change.
-      if (dayObs !== newestNight) reload();
+      if (renewed.includes(dayObs)) isStoryOld = true;
     },
     reset: () => reload(),
   },
@@ -539,7 +534,7 @@ document.querySelectorAll("#kinds button").forEach((button) => button.addEventLi
 }));
 
 const failNight = (error) => setText($("#night-note"), error.message);
-const reloadNight = loadPanel("the night", loadNight, { onError: (error) => {
+const reloadNight = loadPanel("the night", loadNight, { ...ON_DEMAND, onError: (error) => {
   nightError = error.message;
   failNight(error);
 } });

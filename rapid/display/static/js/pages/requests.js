@@ -12,7 +12,7 @@ import { clock, DASH, number, span } from "../shared/format.js";
 import { quantityOf } from "../shared/quantities.js";
 import { productUrl } from "../widgets/picture.js";
 import { RequestForm } from "../widgets/requestform.js";
-import { loadPanel } from "../shared/panel_loader.js";
+import { loadPanel, ON_DEMAND } from "../shared/panel_loader.js";
 import { startShell } from "../shared/shell.js";
 import { LiveStream, showSources } from "../shared/stream.js";
 import { makeStateCards } from "../widgets/cards.js";
@@ -262,7 +262,7 @@ function failLoad(error) {
   show();
 }
 
-const reload = loadPanel("the requests", load, { onError: failLoad });
+const reload = loadPanel("the requests", load, { ...ON_DEMAND, onError: failLoad }); // The stream has each changed request.
 
 async function load() {
   const [found, turned] = await Promise.all([getJSON("/api/requests?limit=300"), getJSON("/api/requests?state=refused&limit=100")]);
@@ -333,7 +333,7 @@ stream = new LiveStream({
       records = new Map();
       await load();
       stream.resumeAfter(now.as_of);
-    }, { onError: failLoad }).now,
+    }, { ...ON_DEMAND, onError: failLoad }).now,
     returned: reload.now,
   },
 });

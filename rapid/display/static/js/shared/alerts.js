@@ -51,9 +51,6 @@ const RESOLUTIONS = { corrected: "Withdrawn", expired: "Expired", not_observing:
 /** @type {Record<string, string>} The groups of causes whose keys are not the words of the banner. */
 const GROUP_NAMES = { transparency: "Cloud or lost light", image_quality: "Defocus or wide stars" };
 
-/** Tell all widgets of the page that alerts, silences or the state of the night have changed. */
-export const announceChange = () => document.dispatchEvent(new Event("alertschange"));
-
 /** @param {string} text */
 const capitalize = (text) => text.charAt(0).toUpperCase() + text.slice(1);
 

@@ -113,11 +113,14 @@ export class RequestError extends Error {
   }
 }
 
+/** The number of panels that are loading because of a change. The server answers their requests once for all pages. */
+export const following = { n: 0 };
+
 async function get(url, type, read, timeoutMs, overtaken = null) {
   const signal = AbortSignal.any([AbortSignal.timeout(timeoutMs), ...(overtaken ? [overtaken] : [])]);
   try {
     // After the Back button, browsers would otherwise reuse an outdated response.
-    const response = await fetch(below(url), { headers: { Accept: type }, cache: "no-cache", signal });
+    const response = await fetch(below(url), { headers: { Accept: type, ...(following.n && { "Rapid-Follows": "1" }) }, cache: "no-cache", signal });
     if (!response.ok) throw new RequestError(response.status, await response.json().catch(() => null));
     const answer = await read(response);
     await new Promise(runAfterClick);

@@ -16,6 +16,8 @@ export function followJobWaits(isNeeded, onChange) {
     reasons = found;
     onChange();
   };
-  loadPanel("the state of the workers", load, { events: ["requests", "control", "heartbeat"] });
+  const later = loadPanel("the state of the workers", load);
+  document.addEventListener("heartbeat", later); // Jobs begin to wait without an event.
+  later();
   return () => (reasons ? el("div", { class: "warning" }, `▲ Jobs wait: ${reasons}.`) : "");
 }

@@ -14,8 +14,8 @@ export function showDay(dayObs) {
 
 /**
  * Start a page with its shell, stream and event handlers.
- * @param on {exposures, log, cluster, ...}: functions given the message
- * @param anew called when everything may have changed: at start, after missed events, and at every heartbeat if `beats`
+ * @param on {exposures}: a function that is given the progress of the jobs
+ * @param anew called when everything may have changed: at start, and after any change
  */
 export function startLive({ on = {}, anew, keys = {}, help = [], beats = null }) {
   const data = boot();
@@ -38,7 +38,6 @@ export function startLive({ on = {}, anew, keys = {}, help = [], beats = null })
       heartbeat: () => beats?.(),
       sources: (message) => showSources(message.sources),
       reset: later,
-      returned: later,
     },
   });
   startShell({ offset: () => stream.offsetMs, keys, help });

@@ -1,11 +1,18 @@
-// Load the data of a panel: once for a burst of events, never twice at a time, and again after a failure.
+// Load the data of a panel: again after any change, once for a burst of changes, never twice at a time, and again after a failure.
 
-import { el, RequestError, setText } from "./dom.js";
+import { el, following, RequestError, setText } from "./dom.js";
 import { errorMessage } from "./find.js";
+import { followChanges } from "./revision.js";
 
 const BURST_MS = 400;
+/** After a change, a panel waits this many times as long as its last load took, so that slow ones do not keep the server busy. */
+const PAUSE_FACTOR = 3;
+const MAX_PAUSE_MS = 5000;
 const PATIENCE_MS = 2000;
 const RETRY_DELAYS_S = [1, 2, 5, 10, 30, 60, 120];
+
+/** The option of a panel that only depends on what the user types, or that the stream itself keeps up to date. */
+export const ON_DEMAND = { follows: () => false };
 
 /** @type {Map<object, string>} Why each panel is not up to date. */
 const waits = new Map();
@@ -24,7 +31,8 @@ function showWait(panel, reason) {
 
 /**
  * @typedef {object} LoaderOptions
- * @property {string[]} [events] The kinds of events after which the panel is loaded again, as it is after missed ones.
+ * @property {() => boolean} [follows] Whether it is loaded again after a change. By default it is, once it has been loaded.
+ * @property {boolean} [isLoaded] Whether its first data have come with the page.
  * @property {(error: unknown) => void} [onError] Shows a failure in the panel. By default, the page's corner shows it.
  */
 
@@ -37,19 +45,37 @@ function showWait(panel, reason) {
  * @param {(signal: AbortSignal) => unknown} load
  * @param {LoaderOptions} options
  */
-export function loadPanel(subject, load, { events = [], onError } = {}) {
+export function loadPanel(subject, load, { follows = () => true, isLoaded = false, onError } = {}) {
   let [due, retry, nFailures] = [0, 0, 0];
+  /** @type {?number} Null until it has been loaded. */
+  let tookMs = isLoaded ? 0 : null;
+  let isFollowing = false;
   /** @type {?{controller: AbortController, ended: Promise<void>}} */
   let running = null;
   /** @type {?Promise<void>} */
   let next = null;
 
   /** @param {AbortSignal} signal */
+  function start(signal) {
+    const step = Number(isFollowing);
+    isFollowing = false;
+    following.n += step;
+    try {
+      return load(signal);
+    } finally {
+      following.n -= step;
+    }
+  }
+
+  /** @param {AbortSignal} signal */
   async function attempt(signal) {
     const patience = setTimeout(showWait, PATIENCE_MS, later, `Waiting for the server to send ${subject}…`);
+    const begunMs = performance.now();
     let problem = null;
+    tookMs ??= 0;
     try {
-      await load(signal);
+      await start(signal);
+      tookMs = performance.now() - begunMs;
       nFailures = 0;
     } catch (error) {
       if (error === signal.reason) return;
@@ -89,12 +115,15 @@ export function loadPanel(subject, load, { events = [], onError } = {}) {
   }
 
   function now() {
+    isFollowing = false;
     running?.controller.abort();
     return run();
   }
 
-  for (const kind of events.length ? [...events, "reset", "returned"] : []) {
-    document.addEventListener(`live:${kind}`, later);
-  }
+  followChanges(() => {
+    if (due || tookMs === null || !follows()) return;
+    isFollowing = true;
+    due = setTimeout(run, Math.min(BURST_MS + PAUSE_FACTOR * tookMs, MAX_PAUSE_MS));
+  });
   return Object.assign(later, { now });
 }

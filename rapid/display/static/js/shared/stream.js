@@ -4,9 +4,10 @@ import { runAfterClick } from "./clicks.js";
 import { updateCurrentNight } from "./current_night.js";
 import { $, below, setText } from "./dom.js";
 import { clock } from "./format.js";
+import { announceChange, learnRevision } from "./revision.js";
 import { learnLast } from "../widgets/imageage.js";
 
-const KINDS = ["exposures", "sources", "reset", "heartbeat", "alert", "night", "control", "exclusions", "calibs", "requests", "log", "position", "cluster", "alerts", "settling"];
+const KINDS = ["exposures", "sources", "reset", "heartbeat", "alert", "night", "control", "exclusions", "calibs", "requests", "log", "position", "cluster", "alerts", "settling", "revision"];
 
 /** The stream that all tabs share, used like an EventSource. */
 class CommonSource extends EventTarget {
@@ -70,10 +71,10 @@ export class LiveStream {
         if (kind === "heartbeat") this.offsetMs = Date.parse(data.server_time) - Date.now();
         learnLast(data.last);
         updateCurrentNight(data.last);
-        if (kind === "alerts" || kind === "reset") document.dispatchEvent(new Event("alertschange"));
+        if (data.revision) learnRevision(data.revision);
         if (kind === "exposures") document.dispatchEvent(new CustomEvent("verdicts", { detail: data.exposures.map(({ row }) => row) }));
         runAfterClick(() => this.handlers[kind]?.(data));
-        document.dispatchEvent(new Event(`live:${kind}`));
+        if (kind === "heartbeat") document.dispatchEvent(new Event("heartbeat"));
       });
     }
     this.listen();
@@ -94,8 +95,7 @@ export class LiveStream {
   alive() {
     if (this.lostSince !== null) {
       this.handlers.returned?.();
-      document.dispatchEvent(new Event("live:returned"));
-      document.dispatchEvent(new Event("alertschange"));
+      announceChange();
     }
     this.lostSince = null;
     show("live", null);

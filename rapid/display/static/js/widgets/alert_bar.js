@@ -3,6 +3,7 @@
 import { describeResponse, formatPeriod, isCalling, nameProblem, nameState } from "../shared/alerts.js";
 import { boot, el, getJSON } from "../shared/dom.js";
 import { redraw } from "../shared/redraw.js";
+import { followChanges } from "../shared/revision.js";
 import { makeAlertButtons, showRelatedAlerts } from "./alert_list.js";
 import { notify, RANKS, sound } from "./alertsound.js";
 import { showNightState } from "./night_state.js";
@@ -102,7 +103,7 @@ export function startAlertBar() {
       return load().catch(() => {});
     });
   };
-  document.addEventListener("alertschange", update);
+  followChanges(update);
   document.addEventListener("click", () => bar.removeAttribute("data-silent"));
   setInterval(() => document.body.dataset.link === "live" && update(), RELOAD_MS);
   new ResizeObserver(() => document.body.style.setProperty("--alert-bar", `${bar.offsetHeight}px`)).observe(bar);

@@ -1,10 +1,11 @@
 // Alerts as a list of cards, and the buttons that acknowledge and silence one.
 
 import { change } from "../shared/access.js";
-import { announceChange, describeResponse, formatPeriod, nameProblem, nameState } from "../shared/alerts.js";
+import { describeResponse, formatPeriod, nameProblem, nameState } from "../shared/alerts.js";
 import { makeChangeButton } from "../shared/controls.js";
 import { el, getJSON } from "../shared/dom.js";
 import { redraw } from "../shared/redraw.js";
+import { announceChange } from "../shared/revision.js";
 import { askForChange } from "./change_dialog.js";
 
 /** @import { Alert } from "../shared/alerts.js" */

@@ -5,7 +5,7 @@ import { change } from "../shared/access.js";
 import { el, setText } from "../shared/dom.js";
 import { findExposures } from "../shared/exposure_names.js";
 import { onSubmit } from "../shared/controls.js";
-import { loadPanel } from "../shared/panel_loader.js";
+import { loadPanel, ON_DEMAND } from "../shared/panel_loader.js";
 import { imageTypeTitle, pipelineTitle } from "../shared/titles.js";
 
 /** Words between commas and blanks; numbers as numbers. */
@@ -73,7 +73,7 @@ export class CampaignForm {
     return order;
   }
 
-  review = loadPanel("the names of the exposures", async () => setText(this.body, JSON.stringify(await this.order(), null, 2)), { onError: (error) => setText(this.body, `${error.field ?? "form"}: ${error.message}`) });
+  review = loadPanel("the names of the exposures", async () => setText(this.body, JSON.stringify(await this.order(), null, 2)), { ...ON_DEMAND, onError: (error) => setText(this.body, `${error.field ?? "form"}: ${error.message}`) });
 
   async send() {
     setText(this.note, "");

@@ -239,7 +239,6 @@ export function mountComments(box, exposureId) {
     redraw(list, ...shown.map(({ element }) => element));
   }
   const reload = loadPanel("the comments", load, {
-    events: ["log"],
     onError: (error) => setText(count, errorMessage(error)),
   });
   reload.now();

@@ -167,5 +167,5 @@ export function mountControlHistory(titleOf) {
       el("tbody", {}, rows.length ? rows : el("tr", {}, empty)),
     );
   }
-  loadPanel("the audit log", load, { events: ["control", "exclusions"] }).now();
+  loadPanel("the audit log", load).now();
 }

@@ -8,10 +8,23 @@ import { span, utcMs } from "../shared/format.js";
 /** @typedef {{kind: string, text: string, newest?: Headline}} Staleness */
 
 /** @type {Record<string, string>} The kinds of grey banners, by the currency that the server gives. */
-const KINDS = { earlier: "history", waiting: "waiting", stopped: "stopped", unknown: "offline" };
+export const KINDS = {
+  earlier: "history",
+  waiting: "waiting",
+  stopped: "stopped",
+  unknown: "offline",
+  late: "late",
+  paused: "paused",
+};
 
 /** @type {Record<string, string>} What a tab's title says in place of the grade. */
-export const STALE_WORDS = { waiting: "Waiting", stopped: "Stopped", offline: "No updates" };
+export const STALE_WORDS = {
+  waiting: "Waiting",
+  stopped: "Stopped",
+  offline: "No updates",
+  late: "Overdue",
+  paused: "Paused",
+};
 
 /**
  * Return the line for a verdict that is not current; null if it is. Only the loss of its connection is the page's own.

@@ -14,6 +14,8 @@ import { colours, Plot } from "./plot.js";
  * @property {?number} error
  * @property {?number} current_position
  * @property {string} message
+ * @property {string} headline
+ * @property {string} basis
  * @property {boolean} is_acknowledged
  * @property {?number} exposure_id
  * @property {?string} physical_filter
@@ -143,9 +145,8 @@ export class FocuserPanels {
 
   /** @param {Advice} advice */
   showAdvice(advice, isPast = false) {
-    const [first, ...rest] = advice.message.split(/(?<=\.) /);
-    setText($("#advice"), isPast ? "The focus at the end of this night" : first);
-    setText($("#advice-basis"), isPast ? `The advice at the time was “${advice.message}”` : rest.join(" "));
+    setText($("#advice"), isPast ? "The focus at the end of this night" : advice.headline);
+    setText($("#advice-basis"), isPast ? `The advice at the time was “${advice.message}”` : advice.basis);
     offerAcknowledgement(advice.action === "move" && !advice.is_acknowledged && !isPast ? advice.exposure_id : null);
     const { position, current_position: current, temperature_c: temperature, temperature_slope: slope } = advice;
     const conditions = [

@@ -5,7 +5,7 @@ import { makeChangeButton, onSubmit } from "../shared/controls.js";
 import { el, getJSON, setText } from "../shared/dom.js";
 import { errorMessage, find } from "../shared/find.js";
 import { day } from "../shared/format.js";
-import { loadPanel } from "../shared/panel_loader.js";
+import { loadPanel, ON_DEMAND } from "../shared/panel_loader.js";
 import { namePerson } from "../shared/people.js";
 import { isPercent } from "../shared/percent.js";
 import { redraw } from "../shared/redraw.js";
@@ -55,6 +55,7 @@ export class LimitBar {
     this.apply = /** @type {HTMLButtonElement} */ (find(".primary", this.form));
     this.effect = find("output", this.form);
     this.count = loadPanel("the effect of the limit", () => this.countRejects(), {
+      ...ON_DEMAND,
       onError: (error = null) => setText(this.effect, errorMessage(error)),
     });
     this.reload = loadPanel("the limits", () => this.load(), {

@@ -1,9 +1,10 @@
 // The state of the night in the header of every page, with the button that pauses, ends or resumes it.
 
 import { change } from "../shared/access.js";
-import { announceChange, formatTime } from "../shared/alerts.js";
+import { formatTime } from "../shared/alerts.js";
 import { el, getJSON } from "../shared/dom.js";
 import { namePerson } from "../shared/people.js";
+import { announceChange } from "../shared/revision.js";
 import { askForChange } from "./change_dialog.js";
 
 /** @import { NightState } from "../shared/alerts.js" */

@@ -6,7 +6,7 @@ import { getCurrentNight } from "../shared/current_night.js";
 import { $, el, setText } from "../shared/dom.js";
 import { findExposures } from "../shared/exposure_names.js";
 import { onSubmit } from "../shared/controls.js";
-import { loadPanel } from "../shared/panel_loader.js";
+import { loadPanel, ON_DEMAND } from "../shared/panel_loader.js";
 import { combinationTitle, imageTypeTitle, pipelineTitle, priorityTitle } from "../shared/titles.js";
 
 const WAYS = [["exposures", "names"], ["group", "GROUPID"], ["next", "next exposures"], ["sequence", "whole sequence"], ["time", "time range"]];
@@ -128,7 +128,7 @@ export class RequestForm {
     this.showSpec();
   }
 
-  showSpec = loadPanel("the names of the exposures", async () => setText(this.body, JSON.stringify(await this.spec(), null, 2)), { onError: (error) => setText(this.body, `${error.field ?? "form"}: ${error.message}`) });
+  showSpec = loadPanel("the names of the exposures", async () => setText(this.body, JSON.stringify(await this.spec(), null, 2)), { ...ON_DEMAND, onError: (error) => setText(this.body, `${error.field ?? "form"}: ${error.message}`) });
 
   async send() {
     setText(this.note, "");

@@ -7,7 +7,8 @@ import { $, el, getJSON, go, setText } from "../shared/dom.js";
 import { setOptions } from "../shared/options.js";
 import { seqNumOf } from "../shared/exposure_ids.js";
 import { number, taiMs } from "../shared/format.js";
-import { loadPanel } from "../shared/panel_loader.js";
+import { loadPanel, ON_DEMAND } from "../shared/panel_loader.js";
+import { followChanges } from "../shared/revision.js";
 import { quantityOf } from "../shared/quantities.js";
 import { pluralize } from "../shared/titles.js";
 import { colours, Plot } from "./plot.js";
@@ -35,7 +36,8 @@ export function startTrends(theCamera, { detector }) {
   $("#trend-amp").addEventListener("change", (event) => showTrend({ amp: event.target.value }));
   document.addEventListener("themechange", () => showTrend({}));
   $("#trend-search").addEventListener("input", searchMetrics);
-  loader = loadPanel("the trends", load, { onError: (error) => {
+  followChanges(refreshTrends);
+  loader = loadPanel("the trends", load, { ...ON_DEMAND, onError: (error) => {
     $("#trend-panel").hidden = false;
     setText($("#trend-note"), error.status === 404 ? "trends are not available" : error.message);
   } });
@@ -43,7 +45,7 @@ export function startTrends(theCamera, { detector }) {
 }
 
 /** Load new values at once, and then at most every few seconds. The last load also gets the alarms, which come later. */
-export function refreshTrends() {
+function refreshTrends() {
   clearTimeout(lateRefresh);
   lateRefresh = setTimeout(loader, ALARM_DELAY_MS);
   isStale = true;
@@ -85,7 +87,7 @@ export function showTrend(change_) {
   return reloadTrend();
 }
 
-const reloadTrend = loadPanel("the trend", loadTrend, { onError: (error) => plot.show({ series: [], empty: error.message }) }).now;
+const reloadTrend = loadPanel("the trend", loadTrend, { ...ON_DEMAND, onError: (error) => plot.show({ series: [], empty: error.message }) }).now;
 
 async function loadTrend() {
   if (wanted.detector !== null) $("#trend-detector").value = String(wanted.detector);

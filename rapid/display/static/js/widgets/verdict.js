@@ -46,7 +46,7 @@ export function showVerdict(headline, problem = null, row = null, staleness = nu
   const hasMove = row?.current.actions.some(({ state, value, is_in_alert }) => state === "open" && value !== null && !is_in_alert);
   offerAcknowledgement(hasMove ? row.exposure_id : null);
   const newest = staleness?.newest ?? headline;
-  const tab = STALE_WORDS[staleness?.kind] ? `◐ ${STALE_WORDS[staleness.kind]}` : `${SIGNS[markOf(newest)] ?? "○"} ${newest.word}`;
+  const tab = staleness?.kind === "history" && !staleness.newest ? "○ Earlier" : STALE_WORDS[staleness?.kind] ? `◐ ${STALE_WORDS[staleness.kind]}` : `${SIGNS[markOf(newest)] ?? "○"} ${newest.word}`;
   titleOfVerdict = [tab, !staleness && isNow() && row?.short_name, PAGE_TITLE].filter(Boolean).join(" · ");
   showTitle();
   box.dataset.plain = String(headline.is_plain);
