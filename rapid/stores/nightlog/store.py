@@ -139,7 +139,8 @@ class NightLog(JournalStore):
                 copy_id = add_row(change.connection, night_log, former)
                 edit = {"text": text, "edited_by": editor, "edited_at": now, "replaces": copy_id}
                 change.update(night_log, [_COLUMNS.id == row.id], **edit)
-            change.description = f"Edited the entry on {name_subject([row._asdict() for row in rows])}."
+            subject = name_subject(change.connection, [row._asdict() for row in rows])
+            change.description = f"Edited the entry on {subject}."
         return self.get(camera, entry_id)
 
     def restore(self, camera: str, entry_id: int, *, by: str, now: datetime, whole_note: bool = False) -> LogEntry:
@@ -156,8 +157,9 @@ class NightLog(JournalStore):
             if rows[0].retracted_at is None or successor is not None:
                 raise RefusedError("This entry is in force, or has been replaced by a later one.")
             change.update(night_log, [_COLUMNS.id.in_([row.id for row in rows])], retracted_by=None, retracted_at=None)
-            _mark_nights(change.connection, [row._asdict() for row in rows])
-            change.description = f"Restored the entry on {name_subject([row._asdict() for row in rows])}."
+            restored = [row._asdict() for row in rows]
+            _mark_nights(change.connection, restored)
+            change.description = f"Restored the entry on {name_subject(change.connection, restored)}."
         return self.get(camera, entry_id)
 
     def revert(
@@ -259,7 +261,7 @@ def _make_subject(day_obs: int, exposure_id: int | None, judged: Judgement | Non
 
 def _add_rows(change: ChangeRecorder, rows: Sequence[dict[str, Any]]) -> list[int]:
     _mark_nights(change.connection, rows)
-    change.description = describe_new_entries(rows) if rows else ""
+    change.description = describe_new_entries(change.connection, rows) if rows else ""
     return [change.add(night_log, row) for row in rows]
 
 
@@ -280,7 +282,7 @@ def _retract(change: ChangeRecorder, camera: str, entry_ids: list[int], *, by: s
     retracted = change.update(night_log, in_force, retracted_by=by[:MAX_AUTHOR_LENGTH], retracted_at=now)
     if rows := [row._asdict() for row in retracted]:
         _mark_nights(change.connection, rows)
-        change.description = f"Retracted the entry on {name_subject(rows)}."
+        change.description = f"Retracted the entry on {name_subject(change.connection, rows)}."
     return rows
 
 

@@ -225,7 +225,7 @@ def test_a_refused_range_flags_nothing_and_a_saved_one_can_be_taken_back(open_pa
 @pytest.mark.browser
 def test_removing_a_limit_of_other_nights_asks_first(open_page, url, api):
     api.post(f"{NIGHT}/limits", json={"requirement": "image_quality", "limit": 1.1})
-    page = open_page(f"{url}/night/{DAY_OBS + 1}#token={TOKEN}")
+    page = open_page(f"{url}/night/{DAY_OBS + 5}#token={TOKEN}")
     page.locator("#limit-notes button").click()
     expect(page.locator("dialog")).to_contain_text("4 grades there")
     assert api.get(f"{NIGHT}/limits").json()["accepted"]

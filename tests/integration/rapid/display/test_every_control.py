@@ -54,7 +54,7 @@ def choose_ccd(page: Page) -> None:
 
 def grade_first(page: Page) -> None:
     page.locator("#review [value=u]").click()
-    expect(page.locator("#review output")).to_contain_text("Graded exposure 35")
+    expect(page.locator("#review output")).to_contain_text(f"of {DAY_OBS} Usable")
 
 
 REASON = ("#order-reason", "a reason")

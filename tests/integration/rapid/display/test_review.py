@@ -39,16 +39,16 @@ def test_keys_grade_and_undo_and_a_suggested_limit_applies_only_when_accepted(op
     expect(page.locator("#count")).to_have_text("12")
     for key in ("ArrowDown", "u", "Shift+ArrowDown", "Shift+ArrowDown", "b"):
         page.keyboard.press(key)
-    expect(outcome).to_have_text("3 exposures graded Bad")
+    expect(outcome).to_have_text(f"Graded 3 exposures of {DAY_OBS} Bad.")
     assert read_grades(stage) == {12: "usable", 11: "bad", 10: "bad", 9: "bad"}
     page.keyboard.press("ArrowUp")
     page.keyboard.press("=")
     expect(outcome).to_have_text("4 selected")
     page.keyboard.press("g")
-    expect(outcome).to_have_text("4 exposures graded Good")
+    expect(outcome).to_have_text(f"Graded 4 exposures of {DAY_OBS} Good.")
     for _ in range(3):
         page.keyboard.press("z")
-    expect(outcome).to_have_text("Undone: 000012 graded Usable")
+    expect(outcome).to_have_text(f"Undone: Graded exposure 000012 of {DAY_OBS} Usable.")
     assert read_grades(stage) == {}
 
     page.keyboard.press("i")
@@ -63,7 +63,7 @@ def test_keys_grade_and_undo_and_a_suggested_limit_applies_only_when_accepted(op
     assert {entry.author for entry in NightLog(stage.results.engine).entries("LATISS")} == {"ann (token)"}
     assert count_bad(url) == 3
     page.get_by_role("button", name="Try it").click()
-    page.get_by_role("button", name="Apply to this and later nights").click()
+    page.get_by_role("button", name="Apply from this night on").click()
     expect(page.locator("#limit-notes")).to_contain_text("Limit of ann: FWHM (zenith, 500 nm) at most")
     expect(page.locator("#limit-suggestion")).to_have_count(0)
     assert count_bad(url) == 4
@@ -80,12 +80,12 @@ def test_a_key_grades_the_outlined_star_and_undo_outlasts_the_page(open_page, st
     page.locator(".star-card button").nth(1).click()
     for key in ("ArrowRight", "b", "x", "ArrowRight", "ArrowRight", "x", "u"):
         page.keyboard.press(key)
-    expect(page.locator("#review output")).to_have_text("2 exposures graded Usable")
+    expect(page.locator("#review output")).to_have_text(f"Graded 2 exposures of {DAY_OBS} Usable.")
     assert read_grades(stage) == {10: "bad", 9: "usable", 7: "usable"}
 
     page.reload()
     page.get_by_role("button", name="Undo").click()
-    expect(page.locator("#review output")).to_have_text("Undone: 2 exposures graded Usable")
+    expect(page.locator("#review output")).to_have_text(f"Undone: Graded 2 exposures of {DAY_OBS} Usable.")
     assert read_grades(stage) == {10: "bad"}
 
 
@@ -108,7 +108,7 @@ def test_each_key_after_a_click_grades_another_star(open_page, stage, url):
     page.locator(".star-card button").nth(1).click()
     for _ in range(5):
         page.keyboard.press("b")
-    expect(page.locator("#review output")).to_have_text("000007 graded Bad")
+    expect(page.locator("#review output")).to_have_text(f"Graded exposure 000007 of {DAY_OBS} Bad.")
     assert read_grades(stage) == dict.fromkeys(range(7, 12), "bad")
 
 
@@ -133,11 +133,13 @@ def test_the_page_shows_unsaved_grades_and_asks_before_it_is_left(open_page, sta
     assert not page.evaluate(may_leave)
 
     page.evaluate("fail()")
-    expect(page.locator("#review output")).to_have_text("000011 graded Bad · ✕ Grade again: 000012")
+    expect(page.locator("#review output")).to_have_text(
+        f"Graded exposure 000011 of {DAY_OBS} Bad. · ✕ Grade again: 000012"
+    )
     page.evaluate("window.isMended = true")
     for key in ("ArrowUp", "ArrowUp", "b"):
         page.keyboard.press(key)
-    expect(page.locator("#review output")).to_have_text("000012 graded Bad")
+    expect(page.locator("#review output")).to_have_text(f"Graded exposure 000012 of {DAY_OBS} Bad.")
     assert page.evaluate(may_leave)
     assert read_grades(stage) == {12: "bad", 11: "bad"}
 
@@ -218,7 +220,7 @@ def test_a_dragged_limit_rejects_as_many_as_it_said_and_shift_selects_a_period(o
     expect(effect).to_contain_text("4 of 12 exposures would be Bad, 0 now")
     expect(page.locator("tr[data-rejected]")).to_have_count(4)
     assert count_bad(url) == 0
-    page.get_by_role("button", name="Apply to this and later nights").click()
+    page.get_by_role("button", name="Apply from this night on").click()
     expect(page.locator("#limit-trial")).to_be_hidden()
     expect(page.locator("td.grade [data-mark=bad]")).to_have_count(4)
     assert count_bad(url) == 4
@@ -234,7 +236,7 @@ def test_the_back_button_shows_the_grades_of_a_new_limit(open_page, url):
     bad = page.locator("td.grade [data-mark=bad]")
     page.locator("#limit-open").click()
     expect(page.locator("#limit-trial output")).to_contain_text(re.compile("[12] of 12 exposures would be Bad, 0 now"))
-    page.get_by_role("button", name="Apply to this and later nights").click()
+    page.get_by_role("button", name="Apply from this night on").click()
     expect(bad.first).to_be_visible()
 
     page.locator("tbody a").first.click()
@@ -299,7 +301,7 @@ def test_the_question_for_a_name_does_not_take_the_keys_that_grade(open_page, st
     expect(page.locator("#count")).to_have_text("12")
     for key in ("ArrowDown", "b", "b", "b"):
         page.keyboard.press(key)
-    expect(page.locator("#review output")).to_contain_text("graded Bad")
+    expect(page.locator("#review output")).to_contain_text(f"of {DAY_OBS} Bad")
     assert list(read_grades(stage).values()) == ["bad"] * 3
 
     name_button = page.get_by_role("button", name="Give your name")
@@ -308,7 +310,7 @@ def test_the_question_for_a_name_does_not_take_the_keys_that_grade(open_page, st
     page.keyboard.press("Enter")
     expect(name_button).to_be_hidden()
     page.keyboard.press("u")
-    expect(page.locator("#review output")).to_contain_text("graded Usable")
+    expect(page.locator("#review output")).to_contain_text(f"of {DAY_OBS} Usable")
     authors = sorted(entry.author for entry in NightLog(stage.results.engine).entries("LATISS"))
     assert authors == ["Night observer (token)", "observer", "observer", "observer"]
 

@@ -123,7 +123,7 @@ def test_undo_returns_to_its_frame_even_before_the_grade_is_saved(open_page, sta
     expect(page.locator("#count")).to_have_text("12")
     for key in ("ArrowDown", "b", "z", "u"):
         page.keyboard.press(key)
-    expect(page.locator("#review output")).to_have_text("000012 graded Usable")
+    expect(page.locator("#review output")).to_have_text(f"Graded exposure 000012 of {DAY_OBS} Usable.")
     assert read_grades(stage) == {12: "usable"}
 
     expect(page.locator("tbody tr").first).to_contain_text("observer override")
