@@ -305,7 +305,7 @@ spec:
   template:
     metadata:
       labels: {app.kubernetes.io/name: rapid, app.kubernetes.io/part-of: rapid, app.kubernetes.io/component: display,
-        rapid/formats: 0017-2}
+        rapid/formats: 0018-2}
       annotations: {prometheus.io/scrape: 'true'}
     spec:
       serviceAccountName: rapid-display
@@ -441,7 +441,7 @@ spec:
     matchLabels: {app.kubernetes.io/component: gather}
   template:
     metadata:
-      labels: {app.kubernetes.io/name: rapid, app.kubernetes.io/part-of: rapid, app.kubernetes.io/component: gather, rapid/formats: 0017-2}
+      labels: {app.kubernetes.io/name: rapid, app.kubernetes.io/part-of: rapid, app.kubernetes.io/component: gather, rapid/formats: 0018-2}
       annotations: {prometheus.io/scrape: 'true'}
     spec:
       serviceAccountName: rapid-gather
@@ -570,7 +570,7 @@ spec:
     matchLabels: {app.kubernetes.io/component: head}
   template:
     metadata:
-      labels: {app.kubernetes.io/name: rapid, app.kubernetes.io/part-of: rapid, app.kubernetes.io/component: head, rapid/formats: 0017-2}
+      labels: {app.kubernetes.io/name: rapid, app.kubernetes.io/part-of: rapid, app.kubernetes.io/component: head, rapid/formats: 0018-2}
       annotations: {prometheus.io/scrape: 'true'}
     spec:
       serviceAccountName: rapid-head
@@ -747,7 +747,7 @@ spec:
   template:
     metadata:
       labels: {app.kubernetes.io/name: rapid, app.kubernetes.io/part-of: rapid, app.kubernetes.io/component: publish,
-        rapid/formats: 0017-2}
+        rapid/formats: 0018-2}
       annotations: {prometheus.io/scrape: 'true'}
     spec:
       serviceAccountName: rapid-publish
@@ -887,7 +887,7 @@ spec:
     matchLabels: {app.kubernetes.io/component: worker, rapid/group: backlog}
   template:
     metadata:
-      labels: {app.kubernetes.io/name: rapid, app.kubernetes.io/part-of: rapid, app.kubernetes.io/component: worker, rapid/formats: 0017-2,
+      labels: {app.kubernetes.io/name: rapid, app.kubernetes.io/part-of: rapid, app.kubernetes.io/component: worker, rapid/formats: 0018-2,
         rapid/group: backlog}
       annotations: {prometheus.io/scrape: 'true'}
     spec:
@@ -1031,7 +1031,7 @@ spec:
     matchLabels: {app.kubernetes.io/component: worker, rapid/group: science}
   template:
     metadata:
-      labels: {app.kubernetes.io/name: rapid, app.kubernetes.io/part-of: rapid, app.kubernetes.io/component: worker, rapid/formats: 0017-2,
+      labels: {app.kubernetes.io/name: rapid, app.kubernetes.io/part-of: rapid, app.kubernetes.io/component: worker, rapid/formats: 0018-2,
         rapid/group: science}
       annotations: {prometheus.io/scrape: 'true'}
     spec:
@@ -1171,7 +1171,7 @@ spec:
     matchLabels: {app.kubernetes.io/component: worker, rapid/group: wavefront}
   template:
     metadata:
-      labels: {app.kubernetes.io/name: rapid, app.kubernetes.io/part-of: rapid, app.kubernetes.io/component: worker, rapid/formats: 0017-2,
+      labels: {app.kubernetes.io/name: rapid, app.kubernetes.io/part-of: rapid, app.kubernetes.io/component: worker, rapid/formats: 0018-2,
         rapid/group: wavefront}
       annotations: {prometheus.io/scrape: 'true'}
     spec:

@@ -103,7 +103,7 @@ def opened(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFact
     with system.running(popen=ForkedProcess) as display:
         wait_until_ready(display)
         kept = json.loads((unpack(request.param) / "answers.json").read_text())
-        del kept["/system"]  # This route has been removed.
+        kept.pop("/system", None)  # This route has been removed.
         yield Opened(request.param, system, display, kept, read_display(display))
 
 

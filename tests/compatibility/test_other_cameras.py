@@ -10,6 +10,7 @@ import pytest
 from payloads.focus.joint import fit_sites
 from payloads.focus.stamps import from_fits
 from rapid.stores.results.due import DueStore, NightKey
+from rapid.stores.results.engine import migrate_store
 from tests.compatibility.archives import COMMITS, unpack
 from tests.compatibility.read_folder import DAY_OBS, find_lost, read_other_nights, run_command, with_unconfirmed_state
 from tests.compatibility.write_admissions import LAB_CAMERA, find_next_calibs
@@ -129,6 +130,7 @@ def test_graded_spectra_keep_their_grades_and_causes(commit, tmp_path):
 @pytest.mark.parametrize("commit", SINCE_0_6_0)
 def test_masters_of_every_standing_keep_their_records_and_their_use(commit, tmp_path):
     folder = shutil.copytree(unpack(commit) / "admissions", tmp_path / "admissions")
+    migrate_store(str(folder / "results.sqlite"))
     then = json.loads((folder / "answers.json").read_text())
     standings = {calib["admission"]["standing"] for calib in then["calibs"].values()}
     assert standings == {"admitted", "spare", "unconfirmed", "provisional", "decided"}

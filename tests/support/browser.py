@@ -81,6 +81,10 @@ class HeldRequest:
         """Wait for the first request."""
         return wait_until(self._poll, "the page has made the request")[0]
 
+    def is_made(self) -> bool:
+        """Return whether the first request has come."""
+        return bool(self._poll())
+
     def release(self) -> None:
         """Wait for the first request, and let it through."""
         self.wait().continue_()

@@ -124,7 +124,8 @@ async def _read_other_camera(reader: EventReader, camera: str, address: str) -> 
         found = await reader.job_queue.connection.run(
             read_queue_news(JobQueueCommands(reader.settings.redis_url, camera))
         )
-        news = found if found.last_summarised or found.arrivals else news  # It may well use another Redis.
+        if not found.stoppage or found.last_summarised or found.arrivals:  # Otherwise it may well use another Redis.
+            news = found
 
     def read() -> CameraState:
         stored = select_last_exposures(read_latest_summaries(results, camera, limit=N_RECENT_SUMMARIES), now=now)

@@ -56,6 +56,11 @@ class LogEntry(FrozenModel):
         exclude_if=lambda lacks: not lacks,
         description="Whether the exposure has no results, because it is still to come or its id is wrong. It is not stored.",
     )
+    previous_exposure_id: int | None = Field(
+        default=None,
+        exclude_if=lambda previous: previous is None,
+        description="The exposure before this one, if the camera's numbers have a gap there. It is not stored.",
+    )
     author: str
     created_at: datetime = Field(description="UTC.")
     text: str = ""
@@ -98,7 +103,8 @@ class Note:
         """The first and the last entry of each run of consecutive exposures."""
         ranges: list[tuple[LogEntry, LogEntry]] = []
         for entry in self.entries:
-            is_next = bool(ranges) and entry.exposure_id == (ranges[-1][1].exposure_id or 0) + 1
+            previous_id = entry.previous_exposure_id or (entry.exposure_id or 0) - 1
+            is_next = bool(ranges) and ranges[-1][1].exposure_id in (previous_id, (entry.exposure_id or 0) - 1)
             ranges.append((ranges.pop()[0] if is_next else entry, entry))
         return ranges
 

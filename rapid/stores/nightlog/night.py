@@ -6,6 +6,7 @@ Three reports use them: the HTML report (`rapid.reports.report`), the numbers fo
 
 from collections.abc import Iterable, Mapping, Sequence
 from functools import lru_cache
+from itertools import pairwise
 
 from payloads.night import totals
 from payloads.night.quality import get_reported_metrics
@@ -49,12 +50,21 @@ def apply_opinions(summaries: Iterable[ExposureSummary], opinions: Opinions) -> 
 
 def name_entries(results: ResultsStore, entries: Sequence[LogEntry]) -> list[LogEntry]:
     """Return the log entries of one camera with the names of their exposures, and say which exposures lack results."""
-    updates: dict[int | None, dict[str, str | bool]] = {None: {}}
+    previous_ids: dict[int, int] = {}
+    for camera, day_obs in {(entry.camera, entry.day_obs) for entry in entries if entry.note}:
+        taken = sorted(results.exposures_of_night(camera, day_obs))
+        previous_ids |= {later: earlier for earlier, later in pairwise(taken) if later > earlier + 1}
+
+    updates: dict[int | None, dict[str, object]] = {None: {}}
     for entry in entries:
         if entry.exposure_id is not None and entry.exposure_id not in updates:
             versions = results.summary_versions(entry.camera, entry.exposure_id)
             name = short_name_exposure(entry.exposure_id, versions[0].info if versions else {})
-            updates[entry.exposure_id] = {"short_name": name, "lacks_results": not versions}
+            updates[entry.exposure_id] = {
+                "short_name": name,
+                "lacks_results": not versions,
+                "previous_exposure_id": previous_ids.get(entry.exposure_id),
+            }
     return [entry.model_copy(update=updates[entry.exposure_id]) for entry in entries]
 
 

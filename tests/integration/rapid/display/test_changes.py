@@ -15,6 +15,7 @@ from typer.testing import CliRunner
 from payloads.verdict.verdict import LimitedQuantity
 from rapid.cli import app
 from rapid.judging.verdicts import judge_summary
+from rapid.stores.nightlog.store import NightLog
 from rapid.stores.results.observer_limits import ObserverLimitStore
 from tests.support.display.review import FIRST, FWHMS, read_grades
 from tests.support.display.review import stage as stage
@@ -234,8 +235,13 @@ def test_removing_a_limit_of_other_nights_asks_first(open_page, url, api):
 def test_the_pages_that_follow_a_change_share_one_reply_and_get_no_body_twice(api, monkeypatch):
     monkeypatch.setattr("rapid.display.shared_replies.SHARED_FOR_S", TIMEOUT_S)
     follows = {"Rapid-Follows": "1"}
-    first, second = (api.get("/exclusions", headers=follows).json()["next_exposure"] for _ in range(2))
-    assert first == second != api.get("/exclusions").json()["next_exposure"]
+    reads, read = [], NightLog.entries
+    monkeypatch.setattr(NightLog, "entries", lambda *args, **options: reads.append(args) or read(*args, **options))
+    api.get(f"/log/{DAY_OBS}", headers=follows)
+    n_reads = len(reads)
+    for _ in range(40):
+        api.get(f"/log/{DAY_OBS}", headers=follows)
+    assert 0 < n_reads <= len(reads) < 10 * n_reads  # The server's start may still raise the revision.
 
     conditional = follows | {"If-None-Match": api.get(f"/log/{DAY_OBS}", headers=follows).headers["ETag"]}
     assert api.get(f"/log/{DAY_OBS}", headers=conditional).status_code == 304

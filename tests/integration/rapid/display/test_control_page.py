@@ -13,7 +13,7 @@ from rapid.definitions.pipeline.store import default_pipeline_registry
 from rapid.stores.exclusions.store import ExclusionStore
 from tests.support.browser import HeldRequest
 from tests.support.display.stage import TOKEN
-from tests.support.waiting import TIMEOUT_S
+from tests.support.waiting import TIMEOUT_S, wait_until
 
 pytestmark = pytest.mark.browser
 
@@ -372,7 +372,7 @@ def test_several_detectors_or_one_amplifier_are_excluded(open_control, exclusion
     page.keyboard.press("x")
     for name in ("R22_S00", "R22_S01"):
         click_detector(page, stage, name)
-    expect(page.locator("#x-amp")).to_be_hidden()
+    expect(page.locator("#x-amp option:checked")).to_have_text("2 whole CCDs")
     page.locator("#x-reason").fill("warm")
     page.locator("#x-from").fill("20261120")
     page.locator("#x-to").fill("whenever")
@@ -429,7 +429,7 @@ def test_new_data_waits_for_the_end_of_a_click_but_only_for_a_second(open_contro
     expect(page.locator("#who")).to_contain_text("read only")
     reload = HeldRequest(page, "**/api/exclusions")
     exclude_as_another_user(url, 5)
-    reload.wait()
+    wait_until(lambda: page.clock.run_for(100) or reload.is_made(), "the page has asked for the exclusions")
     rows.get_by_role("button", name="Include").hover()
     page.mouse.down()
     with page.expect_request_finished(lambda request: request.url.endswith("/api/exclusions")):

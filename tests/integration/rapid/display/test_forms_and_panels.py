@@ -1,7 +1,6 @@
 """Forms name exposures as the commands do, changes can be undone, and panels stay usable while they follow events."""
 
 import re
-from datetime import timedelta
 
 import httpx
 import pytest
@@ -28,6 +27,7 @@ from tests.support.waiting import TIMEOUT_S
 pytestmark = pytest.mark.browser
 
 FIRST = DAY_OBS * 100_000
+FIVE = dict.fromkeys(FIRST + 40_000 + 60 * index for index in range(5))
 SIGNED_IN = {"Authorization": f"Bearer {TOKEN}"}
 
 
@@ -103,9 +103,7 @@ def test_a_note_names_a_range_of_files_and_is_refused_for_an_unknown_one(open_pa
 def test_a_note_on_a_range_is_shown_edited_retracted_and_restored_as_one(open_page, ordinary, serve):
     log, camera = NightLog(ordinary.results.engine), ordinary.camera.name
     page = open_page(f"{serve(with_token(ordinary))}/log/{DAY_OBS}#token={TOKEN}")
-    for index in range(5):
-        exposure_id, now = FIRST + 40_000 + 60 * index, ordinary.now + timedelta(seconds=index)
-        log.write(camera, DAY_OBS, author="bob", now=now, text="due", exposure_id=exposure_id, flag=Flag.JUNK)
+    log.write_note(camera, FIVE, author="bob", now=ordinary.now, text="due", flag=Flag.JUNK)
     page.reload()
     expect(page.locator("article summary")).to_have_text(["5 exposures from light_010 to light_014"])
     expect(page.locator("#n-entries")).to_have_text("1 entry, 5 flagged")
@@ -126,23 +124,20 @@ def test_a_note_on_a_range_is_shown_edited_retracted_and_restored_as_one(open_pa
 
 def test_one_exposure_can_be_taken_out_of_a_note_and_stays_out(stage, url):
     log, camera, now = NightLog(stage.results.engine), stage.camera.name, stage.now
-    first, second, third = (
-        log.write(camera, DAY_OBS, author="bob", now=now, text="dew", exposure_id=FIRST + seq_num).id
-        for seq_num in (1, 2, 3)
-    )
+    exposures = dict.fromkeys(FIRST + seq_num for seq_num in (1, 2, 3))
+    first, second, third = log.write_note(camera, exposures, author="bob", now=now, text="dew")
     with httpx.Client(base_url=f"{url}/api", headers=SIGNED_IN, timeout=TIMEOUT_S) as client:
         client.delete(f"/log/{second}")
         assert client.get(f"/log/{DAY_OBS}").json()["notes"] == [[first, third]]
         assert [client.delete(f"/log/{third}?whole_note=true").status_code for _ in range(2)] == [200, 409]
-        assert client.post(f"/log/{third}/restoration?whole_note=true").json()["replaces"] == third
+        assert client.post(f"/log/{third}/restoration?whole_note=true").json()["retracted_at"] is None
 
     assert sorted(entry.seq_num for entry in log.entries(camera)) == [1, 3]
 
 
 def test_the_command_the_handover_and_the_report_give_a_note_on_a_range_once(ordinary, serve):
     log, now = NightLog(ordinary.results.engine), ordinary.now
-    for index in range(5):
-        log.write("Ordinary", DAY_OBS, author="bob", now=now, text="dewy", exposure_id=FIRST + 40_000 + 60 * index)
+    log.write_note("Ordinary", FIVE, author="bob", now=now, text="dewy")
     url = serve(ordinary.settings)
     settings = {"RAPID_CAMERA": "Ordinary", "RAPID_RESULTS_URL": ordinary.settings.results_url}
     paths = (f"night/{DAY_OBS}/report", f"handover/{DAY_OBS + 1}")
@@ -189,7 +184,7 @@ def test_a_note_is_edited_retracted_and_restored(open_page, stage, url):
     expect(page.get_by_role("button", name="Retract the entry")).to_be_visible()
     expect(page.locator("article")).to_have_count(1)
     assert [entry.text for entry in log.entries(stage.camera.name)] == ["cirrus"]
-    assert len(log.entries(stage.camera.name, history=True)) == 3
+    assert len(log.entries(stage.camera.name, history=True)) == 2
 
 
 def test_editing_or_restoring_an_entry_does_not_revive_an_overruled_grade(url):
@@ -229,13 +224,13 @@ def test_the_audit_log_undoes_a_pattern_and_an_exclusion(open_page, stage, url):
     httpx.post(f"{url}/api/exclusions", json={"targets": [4], "reason": "hot"}, headers=SIGNED_IN, timeout=TIMEOUT_S)
     page = open_page(f"{url}/control#token={TOKEN}")
 
-    for n_lines, label in enumerate(("version 1", "exclusion 1", "end of exclusion 1"), 3):
+    for n_lines, label in enumerate(("version 1", "exclusion 1"), 3):
         page.get_by_role("button", name=f"Undo {label}").click()
         page.locator("#order-go").click()
         expect(page.locator("#log tbody tr")).to_have_count(n_lines)
 
     assert (control.read().state.pattern, control.read().state.patterns) == ("all", {})
-    assert [one.is_undone for one in ExclusionStore(stage.results.engine).history(stage.camera.name)] == [False, True]
+    assert [one.is_undone for one in ExclusionStore(stage.results.engine).history(stage.camera.name)] == [True]
 
 
 def test_a_pattern_that_another_one_uses_is_replaced_only_after_a_warning(open_page, stage, url):

@@ -15,7 +15,7 @@ import { askForChange } from "./change_dialog.js";
 /**
  * The model `rapid.stores.nightlog.models.LogEntry`.
  * @typedef {{id: number, day_obs: number, exposure_id: ?number, short_name: string, lacks_results: boolean,
- *   author: string, created_at: string, text: string, flag: ?string, verdict: ?string, judged: ?string,
+ *   previous_exposure_id?: number, author: string, created_at: string, text: string, flag: ?string, verdict: ?string, judged: ?string,
  *   replaces: ?number, edited_by: ?string, retracted_at: ?string, retracted_by: ?string}} Entry
  */
 
@@ -90,9 +90,15 @@ function makeSubject(note) {
   const [first] = note;
   if (!first.exposure_id) return el("span", {}, "the night");
   if (note.length === 1) return makeLink(first);
-  const ids = new Set(note.map((entry) => entry.exposure_id));
-  const starts = note.filter((entry) => !ids.has(Number(entry.exposure_id) - 1));
-  const ends = note.filter((entry) => !ids.has(Number(entry.exposure_id) + 1));
+  /** @param {number} index */
+  const isNext = (index) =>
+    index > 0 &&
+    index < note.length &&
+    [note[index].previous_exposure_id, Number(note[index].exposure_id) - 1].includes(
+      Number(note[index - 1].exposure_id),
+    );
+  const starts = note.filter((_, index) => !isNext(index));
+  const ends = note.filter((_, index) => !isNext(index + 1));
   const ranges = starts.map((start, index) => [...new Set([start.short_name, ends[index].short_name])].join(" to "));
   const summary = el(
     "summary",
