@@ -55,7 +55,8 @@ def read_focus_advice(
 
 def decide_focus(advice: FocuserAdvice, current: CurrentVerdict) -> FocuserAdvice:
     """Return the advice that counts. A verdict also knows the stars' profiles, the baselines and the observer's grade."""
-    actions = {action.code: action for action in current.actions}
+    # An escalated action has the text of the new advice, but keeps its code.
+    actions = {Advice.SWEEP_FOCUS.code if one.text == Advice.SWEEP_FOCUS else one.code: one for one in current.actions}
     if current.is_outdated and actions.keys() & {Advice.SET_FOCUSER.code, Advice.SWEEP_FOCUS.code}:
         return replace(advice, action=FocusAction.STAY, headline="Leave the focuser where it is.", basis=current.note)
     if (move := actions.get(Advice.SET_FOCUSER.code)) and move.value is not None and not _agrees(advice, move):
