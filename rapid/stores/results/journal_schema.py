@@ -11,6 +11,7 @@ user_change = camera_table(
     Column("description", Text, nullable=False),
     Column("undone_by", String(200), nullable=True),
     Column("undone_at", DateTime, nullable=True),
+    Index("ix_user_change", "camera", "undone_at"),
 )
 
 changed_row = Table(

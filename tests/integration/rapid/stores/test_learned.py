@@ -37,7 +37,8 @@ def test_each_filter_field_and_night_is_listed(results, monkeypatch):
     ]
     assert (learned.fields[1].clear_dimming_mag, learned.fields[1].n_clear) == (pytest.approx(0.0), 4)
     assert [(night.day_obs, night.n_exposures) for night in learned.nights] == [(20261121, 7), (20261120, 4)]
-    assert [field.target for field in open_learned(results).read(target="m1").fields] == ["M13"]
+    assert [field.target for field in open_learned(results).read(target="m 13|m1").fields] == ["M13"]
+    assert not open_learned(results).read(target="m1").fields
     monkeypatch.setattr(learned_module, "MAX_FIELDS", 1)
     assert (learned.has_more_fields, open_learned(results).read().has_more_fields) == (False, True)
 

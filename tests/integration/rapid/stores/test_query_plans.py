@@ -59,7 +59,7 @@ def test_sqlite_searches_by_night_exposure_or_position(sqlite, asked):
         assert "USE TEMP B-TREE FOR ORDER BY" not in plan
     else:
         # The observers' input of all nights is read, because a field's reference may be of any night.
-        observer_input = r"SEARCH (night_log|forgetting|exposure_exclusion) USING INDEX"
+        observer_input = r"SEARCH (night_log|forgetting|exposure_exclusion|user_change) USING (COVERING )?INDEX"
         assert all(
             re.search(rf"day_obs=|exposure=|rowid=|dec_deg>|target=|{observer_input}", step) for step in reads
         ), plan

@@ -34,6 +34,7 @@ _IS_SAME_QUANTITY = (_other.c.camera == _limit.c.camera) & (_other.c.requirement
 
 def upgrade() -> None:
     """Apply the revision."""
+    op.execute("DROP TABLE IF EXISTS migration_progress")  # An interrupted downgrade has left it.
     _add_journal()
     add_columns(
         "night_log",
@@ -55,6 +56,7 @@ def _add_journal() -> None:
         sa.Column("undone_by", sa.String(200)),
         sa.Column("undone_at", sa.DateTime),
     )
+    op.create_index("ix_user_change", "user_change", ["camera", "undone_at"])
     op.create_table(
         "changed_row",
         sa.Column("change", sa.BigInteger, primary_key=True, autoincrement=False),
@@ -86,7 +88,7 @@ def _convert_limits() -> None:
 
 
 def downgrade() -> None:
-    """Go back. All notes, grades, limits and exclusions stay in force."""
+    """Changes can no longer be undone by their ids. All notes, grades, limits and exclusions stay in force."""
     next_night = sa.select(sa.func.min(_other.c.day_obs)).where(
         _IS_SAME_QUANTITY,
         _other.c.ended_at.is_(None),
@@ -95,6 +97,13 @@ def downgrade() -> None:
     night = next_night.scalar_subquery()
     is_earlier = _limit.c.replaced_from.is_(None) | (night < _limit.c.replaced_from)
     op.execute(_limit.update().where(is_earlier).values(replaced_from=night))
+
+    control = sa.table("control_change", sa.column("id"), sa.column("change", sa.JSON))
+    for row in (
+        op.get_bind().execute(control.select().where(sa.cast(control.c.change, sa.Text).contains("undoes"))).all()
+    ):
+        change = {name: value for name, value in row.change.items() if name != "undoes"}
+        op.execute(control.update().where(control.c.id == row.id).values(change=change))
 
     for name in ("note", "edited_by", "edited_at"):
         drop_column("night_log", name)

@@ -51,7 +51,7 @@ def test_on_a_phone_a_tap_opens_a_sheet_a_pinch_zooms_and_a_long_press_marks(ope
     for kind, offsets in (("Start", (-30, 30)), ("Move", (-60, 60)), ("End", ()), ("Start", (0,))):
         points = [{"x": x + offset, "y": y} for offset in offsets]
         fingers.send("Input.dispatchTouchEvent", {"type": f"touch{kind}", "touchPoints": points})
-    expect(page).to_have_url(re.compile(r",8&marks=94,"))
+    expect(page).to_have_url(re.compile(r",8&window=[^&]+&marks=94,"))
 
 
 def test_on_a_phone_in_landscape_everything_fits_and_the_star_stays_visible(open_viewer):
