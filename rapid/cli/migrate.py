@@ -19,21 +19,36 @@ def migrate(
             help="In Kubernetes: wait for the stores, and stop the older version's pods if a format has changed.",
         ),
     ] = False,
+    back_to: Annotated[
+        str | None, typer.Option(metavar="VERSION", help="Go back to the schema of this version, such as 0.10.0.")
+    ] = None,
+    dry_run: Annotated[bool, typer.Option("--dry-run", help="With --back-to: only say what would be lost.")] = False,
 ) -> None:
-    """Migrate the results store to this version's schema.
+    """Migrate the results store to this version's schema, or back to an earlier one.
 
     Example: rapid migrate --data rapid-data
 
     Stop all roles first. An interrupted migration continues at the next call, and a current store is left as it is.
     The job queue needs no command, because the new head rebuilds it.
     """
-    from rapid.stores.results.engine import migrate_store
+    from rapid.stores.results.engine import migrate_store, take_store_back
     from rapid.stores.results.location import check_database_exists
     from rapid.stores.results.migrations import NEWEST_REVISION
     from rapid.stores.results.store import open_results
     from rapid.system.settings import make_settings
 
+    if (dry_run and not back_to) or (stops_pods and back_to):
+        raise typer.BadParameter("--dry-run needs --back-to, and --stop-pods excludes it")
     settings = make_settings(camera=camera, data=data)
+    if back_to:
+        check_database_exists(settings.results)
+        take_store_back(settings.results, back_to, report=print, dry_run=dry_run)
+        print(
+            "Nothing was changed."
+            if dry_run
+            else f"Version {back_to} can use the results store. Empty Redis before it starts."
+        )
+        return
     if stops_pods:
         from rapid.system.cluster.upgrade import upgrade_cluster
 

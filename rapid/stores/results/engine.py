@@ -7,6 +7,7 @@ import socket
 import sqlite3
 import tempfile
 import weakref
+from collections.abc import Callable
 from importlib.util import find_spec
 from pathlib import Path
 from typing import Any
@@ -79,6 +80,23 @@ def migrate_store(url: str) -> None:
     if find_read_only_database(url) is None and needs_migration(url):
         engine = _create_engine(url)
         _migrate(engine)
+        engine.dispose()
+
+
+def take_store_back(url: str, release: str, *, report: Callable[[str], None], dry_run: bool = False) -> None:
+    """Report what is lost if the results store goes back to the schema of an earlier release, and take it there."""
+    from rapid.stores.results.migrations.downgrade import downgrade, list_losses  # It imports Alembic, which is slow.
+
+    engine = _create_engine(url)
+    try:
+        for loss in list_losses(engine, release):
+            report(loss)
+        if not dry_run:
+            downgrade(engine, release, report=report)
+    except (SQLAlchemyError, sqlite3.Error, OSError) as error:
+        advice = "; stop all roles first" if getattr(error, "sqlite_errorcode", None) == sqlite3.SQLITE_BUSY else ""
+        raise StoreError(f"results store {engine.url!r}: {error}{advice}", store=Store.RESULTS) from error
+    finally:
         engine.dispose()
 
 

@@ -37,7 +37,12 @@ def name_session(given_name: str | None) -> str:
 
 
 def list_other_versions(connection: sa.Connection) -> list[str]:
-    """Describe the sessions that may be roles of another version.
+    """Describe the sessions that may be roles of another version."""
+    return list_other_roles(connection, with_own_version=False)
+
+
+def list_other_roles(connection: sa.Connection, *, with_own_version: bool = True) -> list[str]:
+    """Describe the other sessions that may be roles.
 
     Versions up to 0.10.0 do not name their sessions. Other programs, such as ``psql`` and ``pg_dump``, have their own names.
     """
@@ -46,6 +51,6 @@ def list_other_versions(connection: sa.Connection) -> list[str]:
     return [
         f"process {session.pid} of {session.usename} from {session.client_addr or 'a local or hidden address'}"
         for session in connection.execute(_WRITERS, {"max_idle_s": MAX_IDLE_S})
-        if not (name := session.application_name or "").endswith(_OWN_SUFFIX)
+        if (not (name := session.application_name or "").endswith(_OWN_SUFFIX) or with_own_version)
         and (name[:MAX_GIVEN_NAME_LENGTH] in earlier_names or _ANY_SUFFIX.search(name))
     ]

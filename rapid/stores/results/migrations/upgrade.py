@@ -11,6 +11,7 @@ import sqlite3
 import threading
 import time
 from pathlib import Path
+from typing import TYPE_CHECKING
 
 import sqlalchemy as sa
 from sqlalchemy.exc import DBAPIError
@@ -26,6 +27,9 @@ from rapid.stores.results.migrations.progress import (
     version_table,
 )
 from rapid.stores.results.sessions import list_other_versions
+
+if TYPE_CHECKING:
+    from alembic.config import Config
 
 STALL_TIMEOUT_S = 30.0
 """Time without any progress after which a process stops waiting for a migration."""
@@ -88,7 +92,7 @@ def upgrade(engine: sa.Engine, *, saves_copy: bool = True) -> None:
             if progress.revision == NEWEST_REVISION:
                 return
             if engine.dialect.name == "sqlite" and progress.revision and not progress.positions:
-                _claim_file(engine, progress.revision, saves_copy=saves_copy)
+                claim_file(engine, progress.revision, saves_copy=saves_copy)
             has_worked = _take_turn(engine)
         except (DBAPIError, sqlite3.Error) as error:
             _raise_unless_busy(error, progress)
@@ -145,7 +149,7 @@ def _get_sqlstate(error: BaseException | None) -> str | None:
     return getattr(error, "sqlstate", None) or getattr(error, "pgcode", None)
 
 
-def _claim_file(engine: sa.Engine, revision: str, *, saves_copy: bool) -> None:
+def claim_file(engine: sa.Engine, revision: str, *, saves_copy: bool) -> None:
     """Make sure that no other program has an SQLite file open, and save a copy of it.
 
     The roles of an earlier version would go on to write their own forms, which nothing would convert any more.
@@ -216,9 +220,15 @@ def _advance(connection: sa.Connection) -> None:
         connection.execute(version_table.insert().values(version_num=NEWEST_REVISION))
     elif revision < NEWEST_REVISION:  # No other role has finished it meanwhile.
         from alembic import command  # The import takes half a second.
-        from alembic.config import Config
 
-        config = Config(attributes={"connection": connection})
-        config.set_main_option("script_location", __package__ + ":")
         with _alembic_lock, contextlib.suppress(UnfinishedError):
-            command.upgrade(config, NEWEST_REVISION)
+            command.upgrade(configure_alembic(connection), NEWEST_REVISION)
+
+
+def configure_alembic(connection: sa.Connection | None) -> "Config":
+    """Return the configuration with which Alembic finds the revisions, and applies them in a connection's transaction."""
+    from alembic.config import Config
+
+    config = Config(attributes={"connection": connection})
+    config.set_main_option("script_location", __package__ + ":")
+    return config

@@ -25,7 +25,7 @@ from rapid.stores.nightlog.models import group_notes
 from rapid.stores.nightlog.store import NightLog
 from rapid.stores.results import migrations
 from rapid.stores.results.damaged_rows import NOTE_METRIC
-from rapid.stores.results.engine import migrate_store
+from rapid.stores.results.engine import migrate_store, needs_migration, take_store_back
 from rapid.stores.results.migrations import METADATA, NEWEST_REVISION, progress, upgrade
 from rapid.stores.results.models import CalibState, ExposureSummary
 from rapid.stores.results.observer_limits import ObserverLimitStore
@@ -203,7 +203,7 @@ def test_a_read_only_server_says_what_to_do(url):
 
 def test_no_revision_imports_the_tables_or_models_of_today():
     folder = Path(migrations.__file__).parent
-    for module in set(folder.rglob("*.py")) - {folder / "__init__.py", folder / "upgrade.py"}:
+    for module in set(folder.rglob("*.py")) - {folder / "__init__.py", folder / "upgrade.py", folder / "downgrade.py"}:
         nodes = list(ast.walk(ast.parse(module.read_text())))
         names = [node.module for node in nodes if isinstance(node, ast.ImportFrom)]
         names += [alias.name for node in nodes if isinstance(node, ast.Import) for alias in node.names]
@@ -276,3 +276,35 @@ def test_notes_on_ranges_and_limits_of_0_10_keep_their_meaning(url):
             [],
             [],
         ]
+
+
+@pytest.mark.parametrize("is_interrupted", [False, True])
+def test_going_back_restores_every_row_of_0_10(is_interrupted, url, monkeypatch):
+    load_archived_store(url, VERSION_0_10)
+    before = dump_tables(url)
+    migrate_store(url)
+
+    def interrupt(line: str) -> None:
+        if "up to row" in line:
+            raise InterruptedError
+
+    if is_interrupted:
+        monkeypatch.setattr(progress, "TRANSACTION_S", 0)
+        for resume in (migrate_store, needs_migration):
+            with pytest.raises(StoreError):
+                take_store_back(url, "0.10.0", report=interrupt)
+            assert needs_migration(url)
+            resume(url)
+    take_store_back(url, "0.10.0", report=print)
+    assert dump_tables(url) == before
+
+
+def test_a_store_does_not_go_back_under_a_role_or_in_a_dry_run(url):
+    lines = []
+    with closing(open_migrated(url)) as results:
+        results.nights(CAMERA)
+        with pytest.raises(StoreError, match="stop all roles first"):
+            take_store_back(url, "0.10.0", report=print)
+    take_store_back(url, "0.10.0", report=lines.append, dry_run=True)
+    assert "The results lose the record of their inputs" in lines[-1]
+    assert not needs_migration(url)

@@ -80,7 +80,7 @@ def _make_batch_columns() -> list[sa.Column[Any]]:
 
 
 def downgrade() -> None:
-    """Undo the revision. The results lose the record of their inputs, and only due summaries and missed jobs stay marked."""
+    """The results lose the record of their inputs, and only due summaries and missed jobs stay marked."""
     remove_recorded_inputs()
 
     due_summary = op.create_table("due_summary", *_make_batch_columns(), sqlite_autoincrement=True)
