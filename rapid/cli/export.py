@@ -109,8 +109,8 @@ def _encode_exposure(
                 has_header = True
                 yield encode_exposure_header(image.metadata.cards)
             stars = read_stars(products, result.products, camera, result.detector)
-            wcs = WcsSources.of(frame, result.metrics, stars).find_known()
-            ccd = image.metadata.to_fits(wcs, result, is_alone=False)
+            sky_grid = WcsSources.of(frame, result.metrics, stars).sample_known()
+            ccd = image.metadata.to_fits(sky_grid, result, is_alone=False)
             yield from ccd.encode({plane: getattr(image, plane) for plane in planes})
 
     if not has_header:

@@ -242,7 +242,7 @@ def _write_images(run: Any, folder: Path, results: "ResultsStore | None", *, for
     from payloads.mask import MASK_PLANES
     from rapid.display.images.fits_cards import describe_frame
     from rapid.display.images.fits_file import OWN_FILE_PATTERN, FitsCcd, Plane, add_zero_point
-    from rapid.display.images.wcs import WcsSources, fit_tangent_plane_wcs
+    from rapid.display.images.wcs import WcsSources
     from rapid.stores.calibs.flat_levels import find_flat_scale
 
     frame, result = with_sky_colour(run.frame), run.result
@@ -262,10 +262,8 @@ def _write_images(run: Any, folder: Path, results: "ResultsStore | None", *, for
 
     cards = {"RAWSHA": result.provenance.raw_sha256, "PIPELINE": result.pipeline}
     cards |= describe_frame(frame, flat_scale=find_flat_scale(frame, results) if results else None)
-    wcs = WcsSources.of(frame, result.metrics, frame.tables.get("stars", {})).find_known()
-    ccd = FitsCcd(
-        add_zero_point(cards, result.metrics), fit_tangent_plane_wcs(wcs) if wcs else None, MASK_PLANES, is_alone=True
-    )
+    sky_grid = WcsSources.of(frame, result.metrics, frame.tables.get("stars", {})).sample_known()
+    ccd = FitsCcd(add_zero_point(cards, result.metrics), sky_grid, MASK_PLANES, is_alone=True)
     planes = zip(Plane, (frame.image, frame.mask, frame.variance), strict=True)
     with replacing(image_path) as temporary, temporary.open("wb") as output:
         output.writelines(ccd.encode({plane: pixels for plane, pixels in planes if pixels is not None}))

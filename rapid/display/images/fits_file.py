@@ -15,7 +15,8 @@ import numpy as np
 from numpy.typing import NDArray
 
 from payloads.measured import get_number
-from rapid.display.images.wcs import TangentPlaneWcs
+from rapid.display.images.fits_checksum import BLANK_CHECKSUM, encode_checksum, sum_words
+from rapid.display.images.fits_wcs import make_wcs_cards
 
 Cards = Mapping[str, Any]
 
@@ -45,6 +46,8 @@ class FitsCcd:
     ----------
     cards
         From `rapid.display.images.fits_cards.describe_frame`. The pixels are multiplied by their ``FLATSCAL``.
+    sky_grid
+        From `rapid.display.images.wcs.WcsSources.sample_known`.
     mask_bits
         The bit of each plane of the mask.
     is_alone
@@ -52,7 +55,7 @@ class FitsCcd:
     """
 
     cards: Cards
-    wcs: TangentPlaneWcs | None
+    sky_grid: NDArray[np.float64] | None
     mask_bits: Mapping[str, int]
     is_alone: bool
 
@@ -72,7 +75,10 @@ class FitsCcd:
             cards |= {f"BIT{bit}": name for name, bit in self.mask_bits.items()}
         elif plane is Plane.VARIANCE:
             cards["BUNIT"] = f"{self.cards['BUNIT']}**2"
-        return _encode_header(cards | (_make_wcs_cards(self.wcs) if self.wcs else {}))
+        if self.sky_grid is not None:
+            cards |= make_wcs_cards(self.sky_grid)
+        chunks = (self.encode_chunk(plane, pixels, start) for start in range(0, pixels.size, CHUNK_PX))
+        return _encode_header(cards, data_sum=sum_words(chunks))
 
     def encode_chunk(self, plane: Plane, pixels: NDArray[Any], start: int) -> bytes:
         """Return `CHUNK_PX` pixels from an index of the flattened plane. The last chunk is padded to a whole block."""
@@ -117,20 +123,7 @@ def encode_missing_ccd(name: str, reason: str) -> bytes:
     return _encode_header(cards)
 
 
-def _make_wcs_cards(wcs: TangentPlaneWcs) -> dict[str, Any]:
-    cards: dict[str, Any] = {"RADESYS": "ICRS"}
-    axes = (("RA---TAN", wcs.ra_deg, wcs.x0, wcs.east), ("DEC--TAN", wcs.dec_deg, wcs.y0, wcs.north))
-    for axis, (axis_type, centre_deg, centre_px, (arcsec_per_x_px, arcsec_per_y_px)) in enumerate(axes, 1):
-        cards |= {f"CTYPE{axis}": axis_type, f"CUNIT{axis}": "deg", f"CRVAL{axis}": centre_deg}
-        cards |= {
-            f"CRPIX{axis}": centre_px + 1,
-            f"CD{axis}_1": arcsec_per_x_px / 3600,
-            f"CD{axis}_2": arcsec_per_y_px / 3600,
-        }
-    return cards
-
-
-def _encode_header(cards: Cards) -> bytes:
+def _encode_header(cards: Cards, *, data_sum: int = 0) -> bytes:
     from astropy.io import fits  # Imported here to keep the display's startup fast.
 
     header = fits.Header()
@@ -140,4 +133,6 @@ def _encode_header(cards: Cards) -> bytes:
         header[key if is_standard else f"HIERARCH {key}"] = (
             value.encode("unicode_escape").decode() if is_text else value
         )
+    header["CHECKSUM"], header["DATASUM"] = BLANK_CHECKSUM, str(data_sum)
+    header["CHECKSUM"] = encode_checksum(sum_words([header.tostring().encode()], data_sum))
     return str(header.tostring()).encode()

@@ -36,10 +36,11 @@ def fits_routes(service: ImageService) -> APIRouter:
         view: ExposureView, source: DetectorInput, task: ImageTask, planes: Sequence[Plane], *, is_alone: bool
     ) -> AsyncIterator[bytes]:
         """Map the cached image anew for each chunk, because a mapping for a slow client would keep its disk space."""
-        wcs, is_angle_known = await asyncio.to_thread(service.find_best_wcs, view, source)
-        has_wcs = is_angle_known and task.correction is not ProcessingStage.UNTRIMMED
+        sky_grid = None
+        if task.correction is not ProcessingStage.UNTRIMMED:
+            sky_grid = await asyncio.to_thread(service.sample_known_wcs, view, source)
         metadata = (await cache.get(task)).metadata
-        ccd = await asyncio.to_thread(metadata.to_fits, wcs if has_wcs else None, source.result, is_alone=is_alone)
+        ccd = await asyncio.to_thread(metadata.to_fits, sky_grid, source.result, is_alone=is_alone)
 
         for plane in planes:
             pixels = getattr(await cache.get(task), plane)

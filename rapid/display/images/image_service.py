@@ -178,6 +178,10 @@ class ImageService:
         """Return `WcsSources.find_best` of a detector. This call blocks."""
         return self._list_wcs_sources(view, detector_input).find_best()
 
+    def sample_known_wcs(self, view: ExposureView, detector_input: DetectorInput) -> NDArray[np.float64] | None:
+        """Return `WcsSources.sample_known` of a detector. This call blocks."""
+        return self._list_wcs_sources(view, detector_input).sample_known()
+
     def _list_wcs_sources(self, view: ExposureView, source: DetectorInput) -> WcsSources:
         detector, raw_wcs = self.get_detector_definition(source), self.input_finder.wcs(source)
         return WcsSources(self.camera, detector, view.info, raw_wcs, source.metrics, lambda: self.stars(source))

@@ -5,13 +5,14 @@ from enum import StrEnum
 from pathlib import Path
 from typing import Any
 
+import numpy as np
+from numpy.typing import NDArray
 from pydantic import Field
 
-from payloads.difference.detector_wcs import DetectorWcs
 from payloads.focal_plane.stretch import Curve, Stretch
 from rapid.definitions.camera.models import AimPoint, Box, Detector
 from rapid.display.images.fits_file import FitsCcd, add_zero_point
-from rapid.display.images.wcs import TangentPlaneWcs, fit_tangent_plane_wcs
+from rapid.display.images.wcs import TangentPlaneWcs
 from rapid.documents import FrozenModel, NoExtraFieldsModel
 from rapid.errors import NotFoundError, RapidError
 from rapid.stores.results.models import DetectorResult, Scalar
@@ -125,12 +126,14 @@ class ImageResponse(NoExtraFieldsModel):
     took_s: float = 0.0
     error: dict[str, Any] | None = None
 
-    def to_fits(self, wcs: DetectorWcs | None, result: DetectorResult | None, *, is_alone: bool) -> FitsCcd:
+    def to_fits(
+        self, sky_grid: NDArray[np.float64] | None, result: DetectorResult | None, *, is_alone: bool
+    ) -> FitsCcd:
         """Return the description of the image in a FITS file, with the zero point of the CCD's stored result."""
         is_as_measured = result is not None and result.provenance.calibs == self.calibs
         cards = add_zero_point(self.cards, result.metrics) if result and is_as_measured else self.cards
         bits = {name: bit for bit, name in enumerate(VIEWER_MASK_PLANES)}
-        return FitsCcd(cards, fit_tangent_plane_wcs(wcs) if wcs else None, bits, is_alone)
+        return FitsCcd(cards, sky_grid, bits, is_alone)
 
 
 class AmpArea(FrozenModel):

@@ -6,6 +6,7 @@ from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, Any
 
 import numpy as np
+from numpy.typing import NDArray
 from pydantic import Field
 
 from payloads.astrometry.distortion import fit_distortion
@@ -115,10 +116,19 @@ class WcsSources:
             wcs = fit_to_stars(wcs, self.read_stars())
         return wcs, wcs is not None and (is_angle_known or has_match)
 
-    def find_known(self) -> DetectorWcs | None:
-        """Return the best WCS, unless its angle is a guess."""
+    def sample_known(self) -> NDArray[np.float64] | None:
+        """Return a grid of the best WCS, as in `RawWcs.points`; None if its angle is a guess."""
+        if self.raw_wcs and "solved_ra_deg" not in self.metrics and not self.metrics.get("n_astrometry_stars"):
+            return np.array(self.raw_wcs.points)  # A `DetectorWcs` only approximates them.
         wcs, is_angle_known = self.find_best()
-        return wcs if is_angle_known else None
+        return np.column_stack(_sample(wcs)) if wcs and is_angle_known else None
+
+
+def _sample(wcs: DetectorWcs) -> tuple[NDArray[np.float64], ...]:
+    """Return x, y, right ascension and declination of a grid over the detector."""
+    axes = (np.linspace(0, size - 1, N_GRID_POINTS) for size in (wcs.detector.width, wcs.detector.height))
+    x, y = (grid.ravel() for grid in np.meshgrid(*axes))
+    return x, y, *wcs.to_sky(x, y)
 
 
 def compute_aim_position_deg(detector_wcs: DetectorWcs) -> tuple[float, float]:
@@ -143,11 +153,7 @@ def fit_tangent_plane_wcs(exact_wcs: DetectorWcs) -> TangentPlaneWcs:
     """Return the tangent-plane approximation that best fits a detector's WCS."""
     detector = exact_wcs.detector
     x0, y0 = (detector.width - 1) / 2, (detector.height - 1) / 2
-    x, y = (
-        grid.ravel()
-        for grid in np.meshgrid(np.linspace(0, 2 * x0, N_GRID_POINTS), np.linspace(0, 2 * y0, N_GRID_POINTS))
-    )
-    ra, dec = exact_wcs.to_sky(x, y)
+    x, y, ra, dec = _sample(exact_wcs)
     centre_index = x.size // 2
     centre = {"centre_ra_deg": float(ra[centre_index]), "centre_dec_deg": float(dec[centre_index])}
     offsets_arcsec = project(ra, dec, **centre)
