@@ -70,23 +70,24 @@ class Stores:
     def job_queue(self) -> "JobQueue":
         """The camera's job queue."""
         from rapid.job_queue.client import JobQueue
+        from rapid.system.settings import require_redis_url
 
-        return JobQueue(self.settings.redis_url, self.camera.name, outage_s=CONNECT_TIMEOUT_S)
+        return JobQueue(require_redis_url(self.settings), self.camera.name, outage_s=CONNECT_TIMEOUT_S)
 
     @cached_property
     def client(self) -> "RapidClient":
         """The client for requests."""
         from rapid.client import RapidClient
+        from rapid.system.settings import require_redis_url
 
-        return RapidClient(self.settings.redis_url, self.camera.name, outage_s=CONNECT_TIMEOUT_S)
+        return RapidClient(require_redis_url(self.settings), self.camera.name, outage_s=CONNECT_TIMEOUT_S)
 
     @property
     def is_stopped(self) -> bool:
-        """Whether the data folder belongs to a `rapid up` that has stopped or to an import, and no other Redis has been named."""
-        from rapid.system.running_system import IMPORTED_CAMERAS_FILE, LAST_START_FILE
+        """Whether no system runs on the data folder, and no other Redis has been named."""
+        from rapid.system.settings import lacks_redis
 
-        is_own_folder = any((self.settings.data / name).exists() for name in (LAST_START_FILE, IMPORTED_CAMERAS_FILE))
-        return "redis_url" not in self.settings.model_fields_set and is_own_folder
+        return lacks_redis(self.settings)
 
     def notify(self, kind: str, *, what: str, **details: object) -> None:
         """Notify displays of a change that is already stored. If Redis does not respond, print a warning.
@@ -140,14 +141,15 @@ def open_job_queue(
     from rapid.definitions.camera.store import camera_name
     from rapid.errors import NotFoundError
     from rapid.job_queue.client import JobQueue
-    from rapid.system.settings import make_settings
+    from rapid.system.settings import make_settings, require_redis_url
 
     settings = make_settings(camera=camera, redis_url=redis, data=data)
+    redis_url = require_redis_url(settings)
     try:
-        return JobQueue(settings.redis_url, camera_name(settings.camera), outage_s=CONNECT_TIMEOUT_S)
+        return JobQueue(redis_url, camera_name(settings.camera), outage_s=CONNECT_TIMEOUT_S)
     except NotFoundError:
         # This command has no definition of the camera, but the roles may have loaded one from a file.
-        job_queue = JobQueue(settings.redis_url, settings.camera, outage_s=CONNECT_TIMEOUT_S)
+        job_queue = JobQueue(redis_url, settings.camera, outage_s=CONNECT_TIMEOUT_S)
         status = job_queue.status()
         if status.leader or status.workers or status.counters:
             return job_queue

@@ -45,7 +45,7 @@ def _read_definition(camera: str) -> RedisOperation[str]:
     return definition_yaml.decode() if isinstance(definition_yaml, bytes) else str(definition_yaml or "")
 
 
-def find_definition(camera: str, *, data: Path, redis_url: str) -> None:
+def find_definition(camera: str, *, data: Path, redis_url: str | None) -> None:
     """Look for a camera's definition in the data folder and in Redis, and add it to ``RAPID_CAMERA_PATH``."""
     check_data_folder(data)
     for saved_folder in (data / CAMERAS_FOLDER, data / IMPORTED_DEFINITIONS):
@@ -55,7 +55,8 @@ def find_definition(camera: str, *, data: Path, redis_url: str) -> None:
         validate_camera_name(camera)
         return
     except ValueError:
-        pass
+        if redis_url is None:
+            return
     try:
         connection = BlockingConnection(redis_url, outage_s=REDIS_TIMEOUT_S)
         try:

@@ -11,9 +11,10 @@ from rapid.config import load_settings, unknown_variables
 from rapid.definitions.camera.packaged import is_packaged
 from rapid.definitions.duties import READ_ONLY_BUTLER_VARIABLE, Duty
 from rapid.definitions.fwhm_limit import share_fwhm_limit
+from rapid.errors import Store, StoreError
 from rapid.system.default_camera import note_default_camera
 from rapid.system.role_settings import RoleSettings, settings_table
-from rapid.system.running_system import read_running_settings, recall_camera
+from rapid.system.running_system import IMPORTED_CAMERAS_FILE, LAST_START_FILE, read_running_settings, recall_camera
 
 __all__ = ["RoleSettings", "make_settings"]
 
@@ -70,8 +71,27 @@ def make_settings(
     if not is_packaged(settings.camera) and not is_yaml_name(settings.camera):
         from rapid.system.camera_definitions import find_definition
 
-        find_definition(settings.camera, data=settings.data, redis_url=settings.redis_url)
+        redis_url = None if lacks_redis(settings) else settings.redis_url
+        find_definition(settings.camera, data=settings.data, redis_url=redis_url)
     return withhold_duties(settings)
+
+
+def lacks_redis(settings: RoleSettings) -> bool:
+    """Return whether the settings are about a data folder, on which no system runs, and name no Redis.
+
+    The server at the default address may then belong to any other system.
+    """
+    is_own_folder = any((settings.data / name).exists() for name in (LAST_START_FILE, IMPORTED_CAMERAS_FILE))
+    return "redis_url" not in settings.model_fields_set and (is_own_folder or "data" in settings.model_fields_set)
+
+
+def require_redis_url(settings: RoleSettings) -> str:
+    """Return the address of the Redis that a command may use; raises `StoreError` if there is none."""
+    if lacks_redis(settings):
+        raise StoreError(
+            f"no system runs on the data folder {settings.data}", store=Store.REDIS, error="ConnectionError"
+        )
+    return settings.redis_url
 
 
 def withhold_duties(settings: RoleSettings) -> RoleSettings:

@@ -197,6 +197,7 @@ async def _record_live(
     settings: "RoleSettings", camera: "Camera", *, day_obs: int | None, idle_s: float
 ) -> "CollectedNight":
     from rapid.job_queue.client import AsyncJobQueue
+    from rapid.system.settings import require_redis_url
     from replay.recording.live import LiveRecorder
 
     stop = asyncio.Event()
@@ -213,7 +214,7 @@ async def _record_live(
             file=get_raw_stdout(),
         )
 
-    async with AsyncJobQueue(settings.redis_url, camera.name, outage_s=5.0) as job_queue:
+    async with AsyncJobQueue(require_redis_url(settings), camera.name, outage_s=5.0) as job_queue:
         await job_queue.time()  # reports an unreachable broker before the wait begins
         print(f"following {settings.raws}; Ctrl-C ends the recording")
         recorder = LiveRecorder(
