@@ -6,8 +6,11 @@ replace the stopped pods with new ones, which wait for the migration. So an inte
 
 import asyncio
 from collections.abc import Callable
+from datetime import timedelta
 
+from rapid.base.runtime.clock import utc_now
 from rapid.base.text.plurals import pluralize
+from rapid.errors import RefusedError, StoreError
 from rapid.job_queue.library import QUEUE_FORMAT
 from rapid.job_queue.rebuild import is_outdated
 from rapid.stores.results.engine import needs_migration
@@ -25,6 +28,9 @@ ROLES = ("head", "worker", "gather", "display", "publish", "ingest")
 
 STOP_TIMEOUT_S = 600.0
 """Time to wait for the new manifests, and again for the old pods to end."""
+
+LOST_AFTER = timedelta(seconds=30)
+"""Time after the end of its grace period from which a pod counts as lost. A node that works has killed it by then."""
 
 _OLD_ROLES_SELECTOR = f"{COMPONENT_LABEL} in ({','.join(ROLES)}),{FORMATS_LABEL}!={FORMATS}"
 
@@ -46,27 +52,62 @@ async def upgrade_cluster(settings: RoleSettings, *, report: Callable[[str], Non
 def stop_old_pods(cluster: Cluster, *, timeout_s: float, report: Callable[[str], None]) -> None:
     """Stop all roles that have other formats, and wait until they have finished their jobs and ended.
 
+    Pods on lost nodes are not waited for. Should one still reach the results store, the migration itself waits for it.
+
     Raises
     ------
     StoreError
         Raised if some workload still makes such pods after the timeout, or if they have not ended by then.
+    RefusedError
+        Raised if the upgrade is rolled back meanwhile.
     """
 
-    def have_new_templates(_pods: list[Pod], groups: list[Workload]) -> bool:
-        roles = [group for group in groups if group.component in ROLES]
-        return all(group.formats == FORMATS and group.observed_generation >= group.generation for group in roles)
-
-    def have_ended(pods: list[Pod], _groups: list[Workload]) -> bool:
-        old_pods = [pod for pod in pods if pod.component in ROLES and pod.formats != FORMATS]
+    def stop_and_list(pods: list[Pod], groups: list[Workload]) -> list[str]:
+        if old_groups := [group.name for group in groups if _makes_old_pods(group)]:
+            raise RefusedError(f"nothing is migrated, because {', '.join(old_groups)} went back to another version")
+        old_pods = [pod for pod in pods if pod.component in ROLES and pod.formats != FORMATS and not _is_lost(pod)]
         if running := [pod for pod in old_pods if not pod.is_terminating]:
             report(f"stopping {pluralize(running, 'pod')} of another version")
             cluster.delete_pods(_OLD_ROLES_SELECTOR)
-        return not old_pods
+        return [pod.name for pod in old_pods]
 
-    cluster.wait_for(
-        have_new_templates,
-        timeout_s=timeout_s,
-        what=f"all roles need this version's chart or manifests, with the label {FORMATS_LABEL}={FORMATS}",
-    )
+    what = f"all roles need this version's chart or manifests, with the label {FORMATS_LABEL}={FORMATS}"
+    _wait_for_none(cluster, _list_unready_groups, timeout_s=timeout_s, what=what)
     cluster.delete_replica_sets(_OLD_ROLES_SELECTOR)
-    cluster.wait_for(have_ended, timeout_s=timeout_s, what="the pods of the other version must end")
+    _wait_for_none(cluster, stop_and_list, timeout_s=timeout_s, what="the pods of the other version must end")
+
+
+def _makes_old_pods(group: Workload) -> bool:
+    return group.component in ROLES and group.formats != FORMATS and group.n_desired > 0
+
+
+def _list_unready_groups(_pods: list[Pod], groups: list[Workload]) -> list[str]:
+    return [
+        f"{group.kind} {group.name}"
+        for group in groups
+        if _makes_old_pods(group) or (group.component in ROLES and group.observed_generation < group.generation)
+    ]
+
+
+def _is_lost(pod: Pod) -> bool:
+    """Return whether a pod is being deleted, and its node will not confirm that."""
+    deadline = pod.termination_deadline
+    return deadline is not None and (pod.is_node_unreachable or utc_now() > deadline + LOST_AFTER)
+
+
+def _wait_for_none(
+    cluster: Cluster, list_obstacles: Callable[[list[Pod], list[Workload]], list[str]], *, timeout_s: float, what: str
+) -> None:
+    """Wait until there is no obstacle. The error after the timeout names those that are left."""
+    obstacles: list[str] = []
+
+    def is_clear(pods: list[Pod], groups: list[Workload]) -> bool:
+        obstacles[:] = list_obstacles(pods, groups)
+        return not obstacles
+
+    try:
+        cluster.wait_for(is_clear, timeout_s=timeout_s, what=what)
+    except StoreError as error:
+        if not obstacles:
+            raise
+        raise StoreError(f"{error.message}; waiting for {', '.join(obstacles)}") from error
