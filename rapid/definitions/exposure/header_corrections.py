@@ -16,8 +16,24 @@ _DOME_CLOSED_RANGES = (
 )  # fmt: skip
 """Day, first and last sequence number of LSSTCam exposures taken with the dome closed, although the header says open."""
 
-_FILTER_CORRECTIONS = ((20250609, 76, 578, "z_20", "z"), (20260315, 49, 109, "i_39", "i"))
-"""Day, first and last sequence number, and the name and band of the LSSTCam filter that really was in the beam."""
+_FILTER_CORRECTIONS = {
+    20250606: ((47, 63, "i_39"), (153, 153, "g_6"), (352, 352, "NONE")),
+    20250609: ((76, 578, "z_20"),),
+    20250718: ((14, 14, "i_39"), (33, 33, "g_6")),
+    20250903: ((1, 3, "g_6"),),
+    20251022: (
+        (9, 10, "i_39"),
+        (16, 16, "z_20"),
+        (18, 20, "g_6"),
+        (33, 35, "i_39"),
+        (38, 39, "r_57"),
+        (42, 44, "i_39"),
+    ),
+    20251120: ((4, 7, "r_57"), (10, 11, "r_57")),
+    20251217: ((1, 13, "r_57"),),
+    20260315: ((49, 109, "i_39"),),
+}
+"""By day: the first and last sequence number, and the LSSTCam filter that really was in the beam."""
 
 
 _BLOCK_T417_DAYS = frozenset({
@@ -43,10 +59,16 @@ def corrected_lsstcam(header: Mapping[str, Any], day_obs: int, seq_num: int) -> 
         changes["ROTPA"] = wrap_to_180_deg(rotation - 180.0)
     if any(day == day_obs and first <= seq_num <= last for day, first, last in _DOME_CLOSED_RANGES):
         changes["VIGN_MIN"] = "FULLY"  # fully vignetted: no light from the sky
-    for day, first, last, name, band in _FILTER_CORRECTIONS:
-        if day == day_obs and first <= seq_num <= last:
-            changes.update(FILTER=name, FILTBAND=band)
+    for first, last, name in _FILTER_CORRECTIONS.get(day_obs, ()):
+        if first <= seq_num <= last:
+            changes.update(FILTER=name, FILTBAND=name.partition("_")[0].lower())
     return {**header, **changes} if changes else header
+
+
+def corrected_comcam(header: Mapping[str, Any]) -> Mapping[str, Any]:
+    """Return the header of an LSSTComCam exposure with known errors corrected."""
+    is_mislabelled = header.get("FILTER") == "g_07" and "20240729" <= str(header.get("DAYOBS")) <= "20240806"
+    return {**header, "FILTER": "g_01"} if is_mislabelled else header
 
 
 def corrected_latiss(header: Mapping[str, Any]) -> Mapping[str, Any]:

@@ -14,7 +14,7 @@ from rapid.definitions.camera.readout_modes import camera_in_mode
 from rapid.definitions.exposure.airmass_check import CheckedAirmass, TimeAndPointing, check_airmass, site_in_header
 from rapid.definitions.exposure.deliberate_defocus import is_deliberately_defocused
 from rapid.definitions.exposure.focuser_keys import SENSOR_KEY
-from rapid.definitions.exposure.header_corrections import corrected_lsstcam
+from rapid.definitions.exposure.header_corrections import corrected_comcam, corrected_lsstcam
 from rapid.definitions.exposure.header_values import HeaderValues
 from rapid.definitions.exposure.header_words import EMPTY_SLOT, filter_to_band, parse_image_type
 from rapid.definitions.exposure.identity import ExposureIdentity, identify_detector, identify_exposure
@@ -96,6 +96,8 @@ class Translator(ABC):
 
     def correct(self, header: Mapping[str, Any], camera: Camera, name: RawName | None) -> Mapping[str, Any]:
         """Return the header with its known errors corrected."""
+        if camera.name == "LSSTComCam":
+            return corrected_comcam(header)
         if camera.name != "LSSTCam":
             return header
         identity = identify_exposure(header, camera=camera, name=name, begin=self.begin(HeaderValues(header)))

@@ -265,6 +265,8 @@ def test_known_errors_in_lsstcam_headers_are_corrected():
 
     assert night(20250609, 100).physical_filter == "z_20"
     assert night(20250609, 579).physical_filter == "r_57"
+    filters = [night(20251022, seq_num).physical_filter for seq_num in (10, 11, 16, 18)]
+    assert filters == ["i_39", "r_57", "z_20", "g_6"]
     assert night(20250705, 5).can_see_sky is False
     assert night(20250415, 5, ROTPA=100.0).rotator_angle_deg == 10.0
     assert night(20250422, 250, ROTPA=100.0).rotator_angle_deg == -80.0
