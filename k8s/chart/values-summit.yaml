@@ -26,7 +26,7 @@ settings:
   # The present system's visit workers have 10 GB. A gather's limit leaves 4 GiB beside this for the verdicts.
   RAPID_VISIT_MEMORY_MB: "12000"
   # RAPID_KEEP_DETAILS_DAYS: "14" # This halves the growth of the database; see "Bound the stores" in the manual.
-  # RAPID_KEEP_BUTLER_OUTPUTS_DAYS: "14" # As the present system does, this removes our post_isr_image.
+  # RAPID_KEEP_BUTLER_OUTPUTS_DAYS: "30" # As the present system does, this removes our post_isr_image.
   RAPID_KEEP_SHADOW_OUTPUTS_DAYS: "1" # It is set, so that the last ones also expire after the takeover.
   AWS_ENDPOINT_URL: https://s3-butler.cp.lsst.org
   AWS_PROFILE: butler

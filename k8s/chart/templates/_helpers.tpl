@@ -35,10 +35,12 @@ rapid{{ with .Values.instance }}-{{ . }}{{ end }}
 {{- define "rapid.settings" -}}
 {{- range $name, $value := (include "rapid.withSingleFrame" . | fromJson).settings }}
 {{- if and (eq $name "RAPID_RAWS") (kindIs "slice" $value) }}{{ $value = join "," $value }}{{ end }}
-{{- if not (kindIs "invalid" $value) }}
+{{- if not (or (kindIs "invalid" $value) (eq $name "RAPID_HOSTS")) }}
 {{ $name }}: {{ kindIs "string" $value | ternary $value (toRawJson $value) | quote }}
 {{- end }}
 {{- end }}
+{{- $service := print "rapid-display." .Release.Namespace }}
+RAPID_HOSTS: {{ list "rapid-display" $service (print $service ".svc") (print $service ".svc.cluster.local") .Values.settings.RAPID_HOSTS | compact | join "," | quote }}
 {{- if .Values.pooler.enabled }}
 RAPID_POOLER_HOST: {{ .Values.pooler.address | default (printf "%s-pooler.%s.svc" (include "rapid.name" .) .Values.pooler.namespace) | quote }}
 {{- end }}

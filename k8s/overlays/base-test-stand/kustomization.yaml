@@ -7,7 +7,8 @@ components: [../../components/monitoring]
 configMapGenerator:
 - name: rapid-settings
   behavior: merge
-  literals: [RAPID_CAMERA=LSSTComCam, 'RAPID_PRODUCTS_URL=s3://base-rapid-products/LSSTComCam', 'RAPID_RAWS=s3://base-raws/LSSTComCam']
+  literals: [RAPID_CAMERA=LSSTComCam, 'RAPID_PRODUCTS_URL=s3://base-rapid-products/LSSTComCam', 'RAPID_RAWS=s3://base-raws/LSSTComCam',
+    'RAPID_HOSTS=rapid-display,rapid-display.rapid-test,rapid-display.rapid-test.svc,rapid-display.rapid-test.svc.cluster.local']
 patches:
 - target: {kind: Deployment, name: rapid-display}
   patch: |

@@ -29,6 +29,7 @@ from starlette.exceptions import HTTPException
 
 from rapid.base.http.error_responses import ErrorResponse, ForbiddenError, UnauthorizedError
 from rapid.base.http.scopes import TOKEN_HEADER, ScopeCheck
+from rapid.base.http.site_network import is_loopback
 from rapid.base.text.people import UNNAMED_TOKEN
 from rapid.documents import FrozenModel
 from rapid.errors import (
@@ -120,7 +121,7 @@ class Access:
             raise ConfigurationError("proxy_header", f"{self._proxy_header!r} is not a header name")
         self._trusted_proxy_networks = _read_networks(settings.trusted_proxies)
         self._allowed_hosts = frozenset(name.strip().lower() for name in settings.hosts.split(",") if name.strip())
-        self._checks_all_hosts = bool(self._allowed_hosts) or (bool(settings.host) and _is_loopback(settings.host))
+        self._checks_all_hosts = bool(self._allowed_hosts) or (bool(settings.host) and is_loopback(settings.host))
         if self._proxy_header and not self._trusted_proxy_networks:
             raise ConfigurationError(
                 "trusted_proxies", f"must name the proxy's addresses, or anybody could send {self._proxy_header}"
@@ -335,15 +336,6 @@ def _is_local_host(host: str) -> bool:
         machine = socket.gethostname().lower()
         return host.removesuffix(".") in {"localhost", machine, f"{machine}.local"} or host.endswith(".localhost")
     return True
-
-
-def _is_loopback(address: str) -> bool:
-    """Return whether a server that listens on an address or name can be reached only from this machine."""
-    try:
-        found = socket.getaddrinfo(address, None)
-    except (OSError, UnicodeError):
-        return False
-    return all(ipaddress.ip_address(entry[4][0]).is_loopback for entry in found)
 
 
 def _bypasses_proxy(request: Request) -> bool:

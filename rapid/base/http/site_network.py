@@ -1,6 +1,8 @@
 """Apply the observatory's proxies and certificate authorities from the environment, and handle credentials in URLs."""
 
+import ipaddress
 import os
+import socket
 import ssl
 from base64 import b64encode
 from functools import lru_cache
@@ -8,6 +10,15 @@ from urllib.parse import unquote_to_bytes, urlsplit
 
 CA_VARIABLES = ("SSL_CERT_FILE", "REQUESTS_CA_BUNDLE", "CURL_CA_BUNDLE")
 """Variables that may name a file with the site's own certificate authorities."""
+
+
+def is_loopback(address: str) -> bool:
+    """Return whether a server that listens on an address or name can be reached only from this machine."""
+    try:
+        found = socket.getaddrinfo(address, None)
+    except (OSError, UnicodeError):
+        return False
+    return all(ipaddress.ip_address(entry[4][0]).is_loopback for entry in found)
 
 
 def make_ssl_context() -> ssl.SSLContext:

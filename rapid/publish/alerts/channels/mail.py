@@ -14,7 +14,7 @@ from pydantic import Field, field_validator
 
 from rapid.alerts.messages import Message, ReportMessage
 from rapid.alerts.receivers import ENCODING_HINT, Receiver, has_server
-from rapid.base.http.site_network import make_ssl_context
+from rapid.base.http.site_network import is_loopback, make_ssl_context
 from rapid.errors import RefusedError, StoreError
 from rapid.redaction import hide_secrets, list_url_secrets
 
@@ -22,6 +22,9 @@ TIMEOUT_S = 30.0
 
 TLS_PORT = 465
 """The port that starts with TLS (RFC 8314)."""
+
+OPTIONAL_TLS = "tls=optional"
+"""The query with which the address of a relay on another machine allows unverified and unencrypted mail."""
 
 SMTP_MESSAGE_TOO_LARGE = 552
 """The only SMTP error that is not retried. Errors about the sender, login or recipients can be fixed in the settings."""
@@ -140,7 +143,8 @@ class Mail(Receiver):
     def _secure_and_log_in(self, connection: smtplib.SMTP) -> None:
         server = urlsplit(self.smtp)
         connection.ehlo_or_helo_if_needed()
-        if server.scheme != "smtps" and server.username:
+        is_tls_optional = not server.username and (server.query == OPTIONAL_TLS or is_loopback(server.hostname or ""))
+        if server.scheme != "smtps" and not is_tls_optional:
             connection.starttls(context=make_ssl_context())
         elif server.scheme != "smtps" and connection.has_extn("starttls"):
             # Opportunistic TLS (RFC 7435): local relays often have self-signed certificates, and no password is at stake.

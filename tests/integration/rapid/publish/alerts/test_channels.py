@@ -259,6 +259,15 @@ def test_a_relay_may_demand_starttls_without_a_login(send_test, tmp_path):
         assert send_test(f"{{email: {ANN}, smtp: '{mailbox.address}'}}")[0] == 0
 
 
+@pytest.mark.parametrize("has_tls", [False, True])
+def test_a_relay_on_another_machine_gets_no_unverified_mail(has_tls, send_test, tmp_path, monkeypatch):
+    monkeypatch.setattr("rapid.publish.alerts.channels.mail.is_loopback", lambda _host: False)
+    with serve_mail(tls_context=make_certificate(tmp_path)[1] if has_tls else None) as mailbox:
+        assert send_test(f"{{email: {ANN}, smtp: '{mailbox.address}'}}")[0] == 1
+        assert send_test(f"{{email: {ANN}, smtp: '{mailbox.address}?tls=optional'}}")[0] == 0
+    assert len(mailbox.read(ANN)) == 1
+
+
 @pytest.mark.filterwarnings("ignore:Session.login_data is deprecated")
 def test_a_login_needs_a_trusted_server_and_becomes_the_sender(send_test, tmp_path, monkeypatch):
     def authenticate(_server, _session, _envelope, _mechanism, login):
