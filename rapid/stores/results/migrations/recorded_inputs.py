@@ -1,4 +1,4 @@
-"""Remove the record of inputs from stored provenances, because version 0.10.0 refuses fields that it does not know."""
+"""Remove the record of inputs, and later fields of verdicts, because version 0.10.0 refuses fields that it does not know."""
 
 from typing import Any
 
@@ -8,6 +8,7 @@ from alembic import op
 from rapid.stores.results.migrations.progress import Conversion
 
 ADDED_FIELDS = frozenset({"settings", "packages", "excluded_amps", "failed_steps", "read_results", "code"})
+VERDICT_FIELDS = frozenset({"judgement", "reason", "advice", "since", "causes", "checks", "not_measured"})
 
 
 def _without_added_fields(provenance: dict[str, Any]) -> dict[str, Any]:
@@ -16,6 +17,8 @@ def _without_added_fields(provenance: dict[str, Any]) -> dict[str, Any]:
 
 
 def _convert(document: dict[str, Any], _row: sa.Row[Any]) -> dict[str, Any]:
+    if verdict := document.get("verdict"):
+        document = document | {"verdict": {name: value for name, value in verdict.items() if name in VERDICT_FIELDS}}
     provenance = document.get("provenance")
     return document | {"provenance": _without_added_fields(provenance)} if provenance else document
 
@@ -23,6 +26,7 @@ def _convert(document: dict[str, Any], _row: sa.Row[Any]) -> dict[str, Any]:
 def remove_recorded_inputs() -> None:
     """Rewrite the results, the summaries and the calibs that have the record."""
     conversion = Conversion(op.get_bind())
-    for table_name in ("detector_result", "exposure_summary", "calib"):
+    conversion.rewrite_documents("exposure_summary", _convert)
+    for table_name in ("detector_result", "calib"):
         conversion.rewrite_documents(table_name, _convert, select=lambda text: text.contains('"settings"'))
     conversion.finish()

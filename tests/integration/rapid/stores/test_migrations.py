@@ -299,6 +299,16 @@ def test_going_back_restores_every_row_of_0_10(is_interrupted, url, monkeypatch)
     assert dump_tables(url) == before
 
 
+def test_going_back_removes_the_fields_of_a_verdict_that_0_10_refuses(file):
+    load_archived_store(file, VERSION_0_10)
+    migrate_store(file)
+    execute(file, "UPDATE exposure_summary SET document = json_set(document, '$.verdict.placement', 1)")
+    take_store_back(file, "0.10.0", report=print)
+    documents = [document for (document,) in execute(file, "SELECT document FROM exposure_summary")]
+    assert any("judgement" in document for document in documents)
+    assert not any("placement" in document for document in documents)
+
+
 def test_a_store_does_not_go_back_under_a_role_or_in_a_dry_run(url):
     lines = []
     with closing(open_migrated(url)) as results:
