@@ -17,8 +17,6 @@ BIAS_ADU, SKY_ADU, READ_NOISE_ADU = 500.0, 600.0, 5.0
 FWHM_PX = 3.2
 STAMP_RADIUS_PX = 12
 N_CALIBRATION_FRAMES = 3
-N_DISTINCT_FRAMES = 3
-"""Number of frames with noise of their own. Further frames repeat them with a shift, which is quicker."""
 BEGIN = datetime(2026, 11, 21, 2, tzinfo=UTC)
 
 
@@ -43,12 +41,10 @@ def write_frames(folder: Path, shape: tuple[int, int], n_frames: int, *, with_ca
     paths: list[Path] = []
     for kind, (exposure_time_s, level) in (series | {"LIGHT": (60.0, SKY_ADU)}).items():
         signal = level + (draw_stars(shape, rng) if kind == "LIGHT" else np.zeros(shape, np.float32))
-        noise, distinct = np.sqrt(signal + READ_NOISE_ADU**2), []
+        noise = np.sqrt(signal + READ_NOISE_ADU**2)
         for index in range(n_frames if kind == "LIGHT" else N_CALIBRATION_FRAMES):
-            if index < N_DISTINCT_FRAMES:
-                counts = BIAS_ADU + signal + noise * rng.standard_normal(shape, np.float32)
-                distinct.append((np.rint(counts).clip(0, 65535) - 32768).astype(">i2"))
-            pixels = np.roll(distinct[index % N_DISTINCT_FRAMES], index // N_DISTINCT_FRAMES % 4 * 2, axis=0)
+            counts = BIAS_ADU + signal + noise * rng.standard_normal(shape, np.float32)
+            pixels = (np.rint(counts).clip(0, 65535) - 32768).astype(">i2")
             cards = {
                 "SIMPLE": True, "BITPIX": 16, "NAXIS": 2, "NAXIS1": shape[1], "NAXIS2": shape[0], "BZERO": 32768,
                 "INSTRUME": "Ordinary", "IMAGETYP": kind, "EXPTIME": exposure_time_s, "FILTER": "L", "EGAIN": 1.0,

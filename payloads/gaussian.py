@@ -11,5 +11,8 @@ SIGMA_TO_FWHM = math.sqrt(8.0 * math.log(2.0))
 MAX_HIT_FWHM_PX = 1.8
 """Maximum FWHM of a cosmic ray along its shorter axis. Its charge diffuses by less than a pixel."""
 
+MAX_ROUGH_STAR_PX = 2.5
+"""FWHM up to which a star with a sharp peak is as rough as a group of hits or warm pixels."""
+
 MIN_SKY_TO_NOISE = 3.0
 """Minimum background in units of a pixel's noise. Without an overscan, the bias level can drift by that much."""

@@ -54,7 +54,7 @@ class CalibrationStatistics:
     """
 
     name: ClassVar[str] = "calib_stats"
-    version: ClassVar[str] = "1"
+    version: ClassVar[str] = "2"
     Config: ClassVar[type[PayloadConfig]] = CalibrationStatisticsConfig
 
     def __init__(self, config: CalibrationStatisticsConfig) -> None:
@@ -121,7 +121,10 @@ class CalibrationStatistics:
             parts = [image]
             if not has_master_bias:  # Each amplifier has its own level, even after the overscan.
                 parts = [image[amp.trimmed.slices] for amp in frame.detector.amps]
-            frame.metrics["lit_patch_sigma"] = max(map(measure_lit_patch, parts)) * frame.gain / noise_e
+            # The median of whole counts is a whole count, so the levels of an even dark can differ by one.
+            count_e = max(amp.gain for amp in frame.detector.amps)
+            patch_e = max(map(measure_lit_patch, parts)) * frame.gain
+            frame.metrics["lit_patch_sigma"] = max(patch_e - count_e, 0.0) / noise_e
 
     def _dark_metrics(
         self,

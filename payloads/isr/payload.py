@@ -63,7 +63,7 @@ class Isr:
     """Payload ``isr``: make a calibrated image with mask, variance and per-amp metrics from raw bytes."""
 
     name: ClassVar[str] = "isr"
-    version: ClassVar[str] = "1"
+    version: ClassVar[str] = "2"
     accepts_strips: ClassVar[bool] = True
     Config = IsrConfig
 

@@ -23,6 +23,8 @@ SAMPLE_STEP = 7
 """Step between the rows and columns that are sampled."""
 N_LEVEL_SAMPLES = 65_536
 """Number of pixels that suffice for the level of a large image. They give it to 0.5 % of the noise."""
+N_CLIPPED_SAMPLES, MIN_CLIPPED_FRACTION, MIN_FULL_RANGE_ADU = 4096, 0.25, 255
+"""Number of pixels in which clipping is looked for, the fraction that must have the highest value, and the smallest range."""
 MAX_FRACTION = 4.0
 """Highest value of an image in fractions of the full range. A flat raises saturated pixels in dark corners above 1."""
 
@@ -47,8 +49,26 @@ def scale_to_counts(values: NDArray[Any], frame: Frame) -> None:
         frame.metrics["assumed_scale"] = scale
 
 
+def _find_full_range(inputs: IsrInputs, counts: NDArray[Any], frame: Frame) -> IsrInputs:
+    """Return the corrections with the highest count of the converter, if much of an image of the sky has that very value.
+
+    Light has noise, so such pixels are saturated, whatever range the camera's definition assumes.
+    """
+    if len(frame.detector.amps) > 1 or not frame.info.image_type.is_sky:
+        return inputs
+    step = max(SAMPLE_STEP, math.isqrt(counts.size // N_CLIPPED_SAMPLES) | 1)
+    sample = counts[..., ::step, ::step]
+    highest = float(np.fmax.reduce(sample, axis=None))
+    fraction = np.mean(sample == highest)
+
+    has_silent_overscan = inputs.layout.serial_columns is not None and fraction == 1.0
+    if has_silent_overscan or fraction < MIN_CLIPPED_FRACTION or not MIN_FULL_RANGE_ADU <= highest < inputs.adc_max:
+        return inputs
+    return replace(inputs, adc_max=int(highest))
+
+
 def interpret_level(inputs: IsrInputs, counts: NDArray[Any], frame: Frame) -> IsrInputs:
-    """Return the corrections for an image whose level is too near to zero to give its noise; otherwise the same ones.
+    """Return the corrections for an image whose level is clipped, or too near to zero to give its noise.
 
     The variance of a pixel is that of the read noise plus its signal. Near zero, noise alone would make that sum negative,
     and the pixel would be masked as bad.
@@ -58,6 +78,7 @@ def interpret_level(inputs: IsrInputs, counts: NDArray[Any], frame: Frame) -> Is
     counts : ndarray of shape (..., height, width), ADU
         The pixels of the file.
     """
+    inputs = _find_full_range(inputs, counts, frame)
     if inputs.layout.serial_columns is not None:
         return inputs  # The zero level is measured.
 

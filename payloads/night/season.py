@@ -12,6 +12,7 @@ from payloads.night.models import ReportModel
 from payloads.night.targets import CountedExposure, TargetTime, add_up_targets, is_of_target, is_survey
 from payloads.night.totals import NightOfExposures, get_computed_grade
 from payloads.verdict.causes import CauseKind
+from payloads.verdict.features.groups.photometry import Placement
 from payloads.verdict.features.groups.setup import SAME_FIELD_FRACTION
 from payloads.verdict.verdict import Judgement, LimitedQuantity
 from rapid.base.runtime.memo import Memo
@@ -32,6 +33,9 @@ DAMAGING_CAUSES = frozenset({
     CauseKind.STRAY_LIGHT, CauseKind.EXCESS_NOISE,
 })  # fmt: skip
 """The causes that leave a pattern in a stack, although the stars have their usual shape."""
+CAUSES_OF_SKY = frozenset({CauseKind.OVEREXPOSED, CauseKind.TRACKING, CauseKind.FOCUS, CauseKind.DOUBLE_STARS})
+HIDDEN_BY_CLOUD = CauseKind.NO_STARS, "cloud"
+"""The causes that no usable dark or flat has."""
 
 
 class GradedExposure(ReportedExposure):
@@ -52,6 +56,7 @@ class GradedExposure(ReportedExposure):
     ra_deg: float | None = None
     dec_deg: float | None = None
     pointing_tolerance_deg: float = Field(default=0.0, description="Maximum offset between exposures of one field.")
+    placement: Placement | None = Field(default=None, description="Its position by its matched stars.")
     readout_mode: str = ""
     is_snapshot: bool = Field(default=False, description="Whether it only served to frame or acquire the target.")
     filter_step_mag: float = Field(default=0.0, description="The light that a filter takes which no header names.")
@@ -91,7 +96,9 @@ class Season(ReportModel):
 
 def may_be_calibration(exposure: NightExposure) -> bool:
     """Return whether an exposure has neither an image type nor stars. It may be a dark or a flat, so it is no reject."""
-    return exposure.image_type == "unknown" and exposure.metrics.get("psf_sigma_px_median") is None
+    causes = exposure.verdict.causes_to_correct if exposure.verdict else ()
+    shows_sky = any(cause.kind in CAUSES_OF_SKY or (cause.kind, cause.variant) == HIDDEN_BY_CLOUD for cause in causes)
+    return exposure.image_type == "unknown" and exposure.metrics.get("psf_sigma_px_median") is None and not shows_sky
 
 
 def grade_exposures(
@@ -153,6 +160,7 @@ def _grade_one(
         ra_deg=header.ra_deg if has_coordinates else None,
         dec_deg=header.dec_deg if has_coordinates else None,
         pointing_tolerance_deg=tolerance_deg,
+        placement=exposure.verdict.placement if exposure.verdict else None,
         readout_mode=header.readout_mode,
         is_snapshot=exposure.image_type == ImageType.ACQ,
         filter_step_mag=_read_filter_step_mag(exposure),

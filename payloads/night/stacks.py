@@ -7,14 +7,12 @@ moonlight does not, yet the hazy one may be worth more.
 import math
 import statistics
 from bisect import bisect
-from collections import defaultdict
+from collections import Counter, defaultdict
 from collections.abc import Collection, Iterable, Sequence
 from dataclasses import dataclass
 from typing import NamedTuple
 
-import erfa
-import numpy as np
-
+from payloads.night.fields import number_fields
 from payloads.night.season import GradedExposure
 from payloads.verdict.causes import CauseKind
 from payloads.verdict.features.groups.photometry import MIN_OTHER_FILTER_MAG
@@ -37,7 +35,7 @@ class StackKey(NamedTuple):
     Attributes
     ----------
     field
-        A number for their position on the sky; None if they have no coordinates.
+        A number for their position on the sky; None if neither coordinates nor stars give one.
     geometry
         The binning, size and optics, as far as they differ from the camera's definition.
     unnamed_filter
@@ -61,11 +59,14 @@ class StackPlan:
         By exposure id. The best exposure of each stack has 1, and one without an effective exposure time has none.
     useful_rejects
         The weights of the Bad exposures that are only fainter, and deepen their stack.
+    first_of_panels
+        The keepers with which a field begins. A new field is no pointing error if further exposures show it.
     """
 
     stacks: dict[StackKey, list[GradedExposure]]
     weights: dict[int, float]
     useful_rejects: dict[int, float]
+    first_of_panels: frozenset[int] = frozenset()
 
     def is_chosen(self, exposure: GradedExposure, grades: Collection[Judgement]) -> bool:
         """Return whether an exposure has one of some grades; without any, whether it adds depth.
@@ -93,12 +94,15 @@ class StackPlan:
 
     def adds_depth(self, exposure: GradedExposure) -> bool:
         """Return whether an exposure deepens its stack without damaging it."""
-        return _is_sound_keeper(exposure) or exposure.exposure_id in self.useful_rejects
+        is_useful = exposure.exposure_id in self.useful_rejects or exposure.exposure_id in self.first_of_panels
+        return _is_sound_keeper(exposure) or is_useful
 
 
 def plan_stacks(exposures: Iterable[GradedExposure]) -> StackPlan:
     """Return the stacks of some exposures, which are given in time order."""
-    stacks = _group([exposure for exposure in exposures if exposure.is_sky])
+    sky = [exposure for exposure in exposures if exposure.is_sky]
+    n_matched = Counter(exposure.placement.origin for exposure in sky if exposure.placement)
+    stacks = _group(sky)
     weights: dict[int, float] = {}
     useful_rejects: set[int] = set()
     for members in stacks.values():
@@ -106,7 +110,13 @@ def plan_stacks(exposures: Iterable[GradedExposure]) -> StackPlan:
         if measured:
             weights |= _weigh(measured)
             useful_rejects |= _find_useful_rejects(measured, weights)
-    return StackPlan(stacks, weights, {exposure_id: weights[exposure_id] for exposure_id in useful_rejects})
+    panels = frozenset(exposure.exposure_id for exposure in sky if _begins_panel(exposure, n_matched))
+    return StackPlan(stacks, weights, {exposure_id: weights[exposure_id] for exposure_id in useful_rejects}, panels)
+
+
+def _begins_panel(exposure: GradedExposure, n_matched: Counter[int]) -> bool:
+    """Return whether a keeper has other stars than the exposures before it, and later ones have stayed on these."""
+    return exposure.grade in KEPT_GRADES and not exposure.is_for_focus and n_matched[exposure.exposure_id] > 1
 
 
 def _is_sound_keeper(exposure: GradedExposure) -> bool:
@@ -115,7 +125,7 @@ def _is_sound_keeper(exposure: GradedExposure) -> bool:
 
 
 def _group(exposures: Sequence[GradedExposure]) -> dict[StackKey, list[GradedExposure]]:
-    fields = _number_fields(exposures)
+    fields = number_fields(exposures)
     fields_of_targets = defaultdict(set)
     for exposure in exposures:
         if exposure.exposure_id in fields and _is_sound_keeper(exposure):
@@ -144,26 +154,6 @@ def _split_by_unnamed_filter(exposures: Sequence[GradedExposure]) -> dict[int, l
         if step_mag > levels_mag[-1] + MIN_OTHER_FILTER_MAG:
             levels_mag.append(step_mag)
     return group_by(exposures, lambda exposure: bisect(levels_mag, exposure.filter_step_mag) - 1)
-
-
-def _number_fields(exposures: Sequence[GradedExposure]) -> dict[int, int]:
-    """Return the field of each exposure that has coordinates. A field is centred on its first keeper."""
-    centres = np.empty((len(exposures), 3))
-    n_fields = 0
-    fields = {}
-    for exposure in sorted(exposures, key=lambda exposure: not _is_sound_keeper(exposure)):
-        if exposure.ra_deg is None or exposure.dec_deg is None:
-            continue
-        direction = erfa.s2c(math.radians(exposure.ra_deg), math.radians(exposure.dec_deg))
-
-        cosines = centres[:n_fields] @ direction
-        if n_fields and cosines.max() >= math.cos(math.radians(exposure.pointing_tolerance_deg)):
-            fields[exposure.exposure_id] = int(cosines.argmax())
-        else:
-            fields[exposure.exposure_id] = n_fields
-            centres[n_fields] = direction
-            n_fields += 1
-    return fields
 
 
 def _name_geometry(readout_mode: str) -> str:

@@ -5,7 +5,7 @@ from dataclasses import dataclass, field, replace
 import numpy as np
 from numpy.typing import NDArray
 
-from payloads.gaussian import SIGMA_TO_FWHM
+from payloads.gaussian import MAX_ROUGH_STAR_PX, SIGMA_TO_FWHM
 from payloads.quality.fragments import merge_fragments
 from payloads.quality.morphology import Morphology
 from payloads.quality.photometry import Fluxes, measure_fluxes
@@ -20,7 +20,7 @@ from payloads.quality.sky import (
 from payloads.quality.source_search import search_sources
 from payloads.quality.spikes import is_narrow, repair_warm_pixels
 from payloads.quality.star_counts import count_stars
-from payloads.quality.star_evidence import MAX_ROUGH_STAR_PX, MIN_LOCUS_STARS, StarEvidence
+from payloads.quality.star_evidence import MIN_LOCUS_STARS, StarEvidence
 from payloads.quality.star_search import MIN_SIGMA_PX, StarSearch
 from payloads.quality.stars import MIN_NARROW_SIZE, UNDERSAMPLED_PX, Stars, mark_local_loci, measure_moments
 from payloads.quality.undersampled import fit_common_size, search_undersampled

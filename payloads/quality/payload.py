@@ -28,7 +28,7 @@ class ImageQuality:
     ``n_psf_stars``, ``star_count_ok``, ``quality_note`` and `PSF_METRICS`,
     the metrics of defocus rings, trails, double images, displaced light and streaks, ``is_blank``,
     ``extended_fraction``, and the table ``stars``. An aligned image also gets ``margin_fraction``, and one whose parts have
-    changed places ``seam_row_px`` or ``seam_column_px``. Of a spectrum or an arc, only the background is measured.
+    changed places ``seam_row_px`` or ``seam_column_px``. A spectrum or an arc gets no PSF.
     The witness detector also gets the file ``cutouts``, with nine stars for the picture of an alert.
 
     Notes
@@ -41,7 +41,7 @@ class ImageQuality:
     """
 
     name: ClassVar[str] = "quality"
-    version: ClassVar[str] = "1"
+    version: ClassVar[str] = "2"
     accepts_strips: ClassVar[bool] = True
     Config: ClassVar[type[PayloadConfig]] = QualityConfig
 
@@ -91,23 +91,19 @@ class ImageQuality:
     def _add_stars(self, frame: Frame) -> None:
         """Measure a star field, with all its rows if the strips do not suffice, and add the results to the frame."""
         field = self._measure_stars(frame)
-        if field is not None and (reason := full_frame_reason(frame, field)):
+        if not field.looks_like_spectrum and (reason := full_frame_reason(frame, field)):
             frame.use_all_rows()
             frame.metrics["all_rows_note"] = reason
             field = self._measure_stars(frame)
 
-        if field is None:
-            frame.metrics["quality_mode"] = MeasurementMode.SPECTRUM.value
-            frame.metrics.update(self._measure_sky(frame))
-            return
-
-        frame.metrics["quality_mode"] = MeasurementMode.PHOTO.value
+        mode = MeasurementMode.SPECTRUM if field.looks_like_spectrum else MeasurementMode.PHOTO
+        frame.metrics["quality_mode"] = mode.value
         frame.metrics.update(field.metrics)
         frame.tables["stars"] = field.stars
         frame.files.update(field.files)
         frame.areas = field.areas
 
-    def _measure_stars(self, frame: Frame) -> StarField | None:
+    def _measure_stars(self, frame: Frame) -> StarField:
         frame.image = np.ascontiguousarray(frame.assembled("quality"), dtype=np.float32)
         _mark_artefacts(frame)
         return self._measurer.measure(frame, self._choose_workspace(frame))

@@ -16,6 +16,8 @@ from payloads.quantiles import median
 
 SIDE_CELLS, N_BANDS = 384, 24
 """Side to which the image is binned, and the number of bands across the lines in which they are measured."""
+EDGE_FRACTION = 0.025
+"""Width of the margin that is ignored, relative to the shorter side of the image."""
 MAX_SLOPE = 0.15
 """Maximum slope of the lines against an axis of the detector."""
 MIN_LINE_SIGMA, MIN_EXPLAINED = 10.0, 0.7
@@ -59,5 +61,8 @@ def looks_like_spectrum(image: NDArray[np.float32]) -> bool:
         return False
     step = max(min(image.shape) // (2 * SIDE_CELLS), 1)
     filtered = cv2.medianBlur(np.nan_to_num(image[::step, ::step]), 5)
+    # The first and last rows and columns of a sensor often have a level of their own.
+    margin = math.ceil(EDGE_FRACTION * min(filtered.shape))
+    filtered = filtered[margin:-margin, margin:-margin]
     cells = np.asarray(cv2.resize(filtered, (SIDE_CELLS, SIDE_CELLS), interpolation=cv2.INTER_AREA), dtype=np.float32)
     return _has_spectral_lines(cells) or _has_spectral_lines(np.ascontiguousarray(cells.T))

@@ -16,12 +16,13 @@ import cv2
 import numpy as np
 from numpy.typing import NDArray
 
-from payloads.gaussian import MAX_HIT_FWHM_PX, SIGMA_TO_FWHM
+from payloads.gaussian import MAX_HIT_FWHM_PX, MAX_ROUGH_STAR_PX, SIGMA_TO_FWHM
 from payloads.quality.cores import replace_non_finite
 from payloads.quality.footprints import MIN_CONTRAST, Footprint
 from payloads.quality.sky import SkyBackground, Sources, sky_level_at
 from payloads.quality.spikes import NEIGHBOURS, is_narrow
 from payloads.quality.stars import Stars, mark_star_locus
+from payloads.quality.warm_pixels import mark_warm_pixels
 from payloads.quantiles import median, medians
 
 MAX_HIT_CHARGE_E, MAX_SINGLE_HIT_CHARGE_E = 20_000.0, 60_000.0
@@ -30,8 +31,6 @@ MIN_WIDTH_RATIO = 1.4
 """Factor by which stars are wider than the typical hit of their image, and galaxies than stars. Blends reach less."""
 MIN_SMOOTH_FRACTION = 0.6
 """Fraction of a resolved source's light that a median filter leaves. It leaves little of a group of hits."""
-MAX_ROUGH_STAR_PX = 2.5
-"""FWHM up to which a star with a sharp peak can lose more than that."""
 CORE_LEVEL = 0.4
 """Fraction of a source's peak above which a pixel belongs to its core."""
 MIN_SKIRT, MIN_RESOLVED_SKIRT = 0.015, 0.1
@@ -122,6 +121,7 @@ class StarEvidence:
 
     def mark_stars(self, measured: Stars, is_candidate: NDArray[np.bool_]) -> NDArray[np.bool_]:
         """Return which candidates are stars: those of the most common shape, or else those that convince on their own."""
+        is_candidate = is_candidate & ~mark_warm_pixels(measured.x, measured.y, SIGMA_TO_FWHM * measured.sigma_px)
         in_locus = self._mark_sharpest_locus(measured, is_candidate)
         locus = measured.select(in_locus)
         is_plausible = self._may_be_stars(locus, measured)

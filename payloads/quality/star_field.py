@@ -24,6 +24,7 @@ from payloads.quality.photometry import MAG_PER_LN, measure_half_flux_radius
 from payloads.quality.psf_regions import MAX_CCDS_WITH_REGIONS, find_shape_pattern, measure_regions, read_region_samples
 from payloads.quality.rings import DefocusedStars
 from payloads.quality.sky import SkyBackground, SkyWorkspace, choose_bin_factor
+from payloads.quality.speckles import measure_speckled_fraction
 from payloads.quality.spectra import looks_like_spectrum
 from payloads.quality.star_size_probe import FACTORS, ProbedStars, probe_stars
 from payloads.quality.streaks import Streaks, find_streaks
@@ -48,6 +49,7 @@ class StarField:
     stars: dict[str, list[Any]]
     areas: dict[str, list[float | None]]
     files: dict[str, ProductFile]
+    looks_like_spectrum: bool = False
 
 
 class StarFieldMeasurer:
@@ -70,11 +72,12 @@ class StarFieldMeasurer:
             use_astrometry_net=config.use_astrometry_net,
         )
 
-    def measure(self, frame: Frame, workspace: SkyWorkspace) -> StarField | None:
-        """Return the measurements of a frame's image; None if it is a spectrum."""
+    def measure(self, frame: Frame, workspace: SkyWorkspace) -> StarField:
+        """Return the measurements of a frame's image. One that looks like a spectrum has all but a PSF."""
         quality = self._find_stars(frame, workspace)
-        if self._is_spectrum(frame, quality):
-            return None
+        if is_spectrum := self._is_spectrum(frame, quality):
+            no_stars = replace(quality.stars, is_psf=np.zeros_like(quality.stars.is_psf))
+            quality = replace(quality, stars=no_stars, n_stars=0, n_star_like=0, note="it looks like a spectrum")
 
         appearance, streaks = _measure_appearance(quality, frame, find_scale_arcsec(frame))
         metrics = self._describe_sky_and_counts(frame, quality) | _describe_psf(frame, quality)
@@ -92,6 +95,7 @@ class StarFieldMeasurer:
             stars=stars,
             areas=self._measure_areas(frame, quality, total_mag, streaks) | regions,
             files=_draw_cutouts(frame, quality, metrics["psf_fwhm_arcsec"]),
+            looks_like_spectrum=is_spectrum,
         )
 
     def _find_stars(self, frame: Frame, workspace: SkyWorkspace) -> QualityResult:
@@ -137,6 +141,8 @@ class StarFieldMeasurer:
         metrics |= sky_metrics(quality.sky, frame.gain)
         if crowding := measure_crowding(image, quality.sky):
             metrics["sky_crowding"] = crowding
+        if speckled := measure_speckled_fraction(image, quality.sky):
+            metrics["speckled_fraction"] = speckled
 
         n_star_like_in_all_rows = quality.n_star_like * _count_rows(frame) / len(image)
         metrics |= {
@@ -260,11 +266,11 @@ def _measure_appearance(quality: QualityResult, frame: Frame, scale_arcsec: floa
     overview = make_overview(sky, mask, n_ccds=len(frame.camera.science_ids) if has_one_amp else 1)
 
     # Joined strips break a line into pieces. `payloads.quality.strips` finds such a piece, and asks for all rows.
-    streaks = Streaks() if frame.strips else find_streaks(overview, trail_angle_rad=morphology.trails.angle_rad)
+    image = frame.assembled("quality")
+    streaks = Streaks() if frame.strips else find_streaks(overview, image, trail_angle_rad=morphology.trails.angle_rad)
     may_be_hit = quality.may_be_hits & (SIGMA_TO_FWHM * quality.stars.sigma_px < MAX_HIT_FWHM_PX)
     certain_stars = quality.stars.select(~may_be_hit)
     drift_px = SIDEREAL_ARCSEC_PER_S * (frame.info.exposure_time_s or math.inf) / scale_arcsec
-    image = frame.assembled("quality")
     if long_trails := find_long_trails(streaks.lines, certain_stars, overview, image, drift_px=drift_px):
         morphology, streaks = replace(morphology, trails=long_trails), Streaks()
 

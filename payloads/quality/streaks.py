@@ -241,13 +241,17 @@ def find_lines_along_axes(overview: CoarseImage, image: NDArray[np.float32], *, 
     return lines
 
 
-def find_streaks(overview: CoarseImage | None, *, trail_angle_rad: float | None = None) -> Streaks:
+def find_streaks(
+    overview: CoarseImage | None, image: NDArray[np.float32], *, trail_angle_rad: float | None = None
+) -> Streaks:
     """Find the streaks of an image.
 
     Parameters
     ----------
     overview
         The binned image; None if it has no sky.
+    image
+        Its pixels. A line along their rows is a streak only if it has the soft edges that the optics draw.
     trail_angle_rad
         Direction of the stars' trails, if they are trailed. Lines in that direction are not streaks.
     """
@@ -267,16 +271,19 @@ def find_streaks(overview: CoarseImage | None, *, trail_angle_rad: float | None 
         and (trail_angle_rad is None or abs(math.sin(float(np.angle(end - start)) - trail_angle_rad)) > 0.1)
     ]
     streaks: list[Line] = []
+    px = overview.cell_px
     streak_mask = np.zeros(is_bright.shape, dtype=np.uint8)
     for start, end in lines[:MAX_LINES]:
         ridge = _measure_ridge(overview, start, end)
         if ridge is None or _is_artefact(overview, start, end, *ridge):
+            continue
+        follows_rows = abs((end - start).imag) <= MAX_AXIS_SLOPE * abs((end - start).real) + ridge[0]
+        if follows_rows and not _has_soft_edges(image, Line(px * start, px * (end - start), px * ridge[0])):
             continue
         cv2.line(
             streak_mask, (round(start.real), round(start.imag)), (round(end.real), round(end.imag)), (1,), 2 * ridge[0]
         )
         if not any(streak.is_near(start) and streak.is_near(end) for streak in streaks):
             streaks.append(Line(start, end - start, ridge[0]))
-    px = overview.cell_px
     scaled = tuple(Line(px * start, px * span, px * half_width) for start, span, half_width in streaks)
     return Streaks(is_bright & (streak_mask > 0), scaled) if streaks else Streaks()

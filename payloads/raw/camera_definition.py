@@ -122,7 +122,7 @@ def infer_definition(instrument: str, files: Sequence[SampleRaw], *, name: str =
         *([f"  detector: {mosaic.key}  # each CCD has its own file"] if mosaic else []),
         _readout_line(files, layout, values),
         *(format_rig_lines(values) if has_rig else []),
-        *format_optics_lines(values, instrument_preset, pixel_um),
+        *format_optics_lines(values, instrument_preset, pixel_um, read_comment=structure.read_comment),
         format_value_line(
             "parity", _read_parity(values, layout), 1, "with +y to the north, +x is to the east (1) or to the west (-1)"
         ),
@@ -253,7 +253,9 @@ def _read_pixel_size(values: HeaderValues) -> float | None:
     binned = values.number("XPIXSZ", "XPIXELSZ", low=0.5, high=100.0)
     if binned is not None:
         return binned
-    unbinned = values.number("PIXSIZE1", "PIXSIZE", "PIXSZ", "DETPXSZ", "ESO DET CHIP1 PSZX", low=0.5, high=100.0)
+    unbinned = values.number(
+        "PIXSIZE1", "PIXSIZE", "PIXSZ", "DETPXSZ", "CCDPSIZ", "ESO DET CHIP1 PSZX", low=0.5, high=100.0
+    )
     return unbinned and unbinned * read_binning(values)
 
 

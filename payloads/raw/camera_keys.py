@@ -187,10 +187,9 @@ def _is_written_at_exposure(header: Mapping[str, Any]) -> bool:
 
 
 def _find_text_key(structure: FitsStructure, pattern: re.Pattern[str]) -> str | None:
-    """Return the first header key that matches a pattern and has a text value."""
-    return next(
-        (key for key, value in merged_header(structure).items() if pattern.search(key) and isinstance(value, str)), None
-    )
+    """Return the first header key that matches a pattern and has a text value. A name goes before a slot or an id."""
+    keys = [key for key, value in merged_header(structure).items() if pattern.search(key) and isinstance(value, str)]
+    return min(keys, key=lambda key: "NAM" not in key, default=None)
 
 
 def _numbering_line(files: Sequence[SampleRaw]) -> str:

@@ -5,7 +5,8 @@ key, and by the WCS.
 """
 
 import math
-from collections.abc import Sequence
+import re
+from collections.abc import Callable, Sequence
 
 from payloads.raw.camera_layout import read_binning
 from payloads.raw.camera_lines import GUESS_MARKER, format_value_line
@@ -17,6 +18,7 @@ from rapid.definitions.exposure.optics_keys import SCALE_KEYS, pixel_area_deg2, 
 SCALE_TOLERANCE = 0.05
 """Maximum relative difference of two pixel scales that agree. A nominal focal length is often a few percent off."""
 
+_UNBINNED = re.compile(r"un-?binned|(without|before|no) binning", re.IGNORECASE)
 _CELESTIAL_AXES = ("RA-", "DEC", "GLON", "GLAT", "ELON", "ELAT")
 _PLATE_SCALE_KEYS = ("PLTSCALE", "PLATESCL", "PLATESCA", "PLATE_SC", "TELSCALE")
 """Keys with the plate scale in arcsec/mm."""
@@ -24,19 +26,23 @@ MIN_PLATE_SCALE = 1.5
 """Minimum plate scale [arcsec/mm], at a focal length of 137 m. Some programs write arcsec/pixel into the same keys."""
 
 
-def format_optics_lines(values: HeaderValues, preset: InstrumentPreset, pixel_um: float | None) -> list[str]:
+def format_optics_lines(
+    values: HeaderValues, preset: InstrumentPreset, pixel_um: float | None, *, read_comment: Callable[[str], str]
+) -> list[str]:
     """Return the lines of a definition with the plate scale and the focal ratio.
 
     Parameters
     ----------
     pixel_um
         Size of a pixel as binned.
+    read_comment
+        Returns the comment of a key's card.
     """
     focal_mm = _read_focal_length(values)
     aperture_mm = values.number("APTDIA", low=5.0, high=1e5)
     f_ratio = focal_mm / aperture_mm if focal_mm and aperture_mm else values.number("FOCRATIO", low=0.2, high=200.0)
     scale_from_optics = ARCSEC_PER_RADIAN / focal_mm * pixel_um / 1000 if focal_mm and pixel_um else None
-    pixel_arcsec, doubt = _choose_scale(values, scale_from_optics)
+    pixel_arcsec, doubt = _choose_scale(values, scale_from_optics, read_comment)
     if preset.pixel_arcsec and scale_from_optics is None:
         # The header's scale may refer to binned or unbinned pixels, so it is used only if it is near the preset's. It
         # is then preferred, because the instrument's CCD may have been replaced since the preset was written.
@@ -73,7 +79,9 @@ def _read_focal_length(values: HeaderValues) -> float | None:
     return f_ratio * aperture_mm if f_ratio and aperture_mm else None
 
 
-def _choose_scale(values: HeaderValues, scale_from_optics: float | None) -> tuple[float | None, str]:
+def _choose_scale(
+    values: HeaderValues, scale_from_optics: float | None, read_comment: Callable[[str], str]
+) -> tuple[float | None, str]:
     """Return the pixel scale that most estimates agree on [arcsec], and a remark for the user if they conflict.
 
     The scale of a celestial WCS is preferred unless the two other estimates agree. A WCS is usually measured,
@@ -87,7 +95,9 @@ def _choose_scale(values: HeaderValues, scale_from_optics: float | None) -> tupl
     scale_from_wcs = (
         scale_from_matrix if 1e-4 < scale_from_matrix < 1000.0 and (is_celestial or not axis_type) else None
     )
-    scale_from_key = _read_scale_key(values, [scale for scale in (scale_from_wcs, scale_from_optics) if scale])
+    scale_from_key = _read_scale_key(
+        values, [scale for scale in (scale_from_wcs, scale_from_optics) if scale], read_comment
+    )
     scales = [scale for scale in (scale_from_optics, scale_from_key, scale_from_wcs) if scale is not None]
     if not scales:
         return None, ""
@@ -111,11 +121,13 @@ def _is_same_scale(scale: float, other: float) -> bool:
     return math.isclose(scale, other, rel_tol=SCALE_TOLERANCE)
 
 
-def _read_scale_key(values: HeaderValues, other_estimates: Sequence[float]) -> float | None:
+def _read_scale_key(
+    values: HeaderValues, other_estimates: Sequence[float], read_comment: Callable[[str], str]
+) -> float | None:
     """Return the size of a binned pixel from a pixel-scale key [arcsec].
 
-    The key is taken for the size of an unbinned pixel if another estimate confirms that, or if it is the PIXSCAL of
-    Lowell Observatory's program LOIS.
+    The key is taken for the size of an unbinned pixel if its comment or another estimate says so, or if it is the PIXSCAL
+    of Lowell Observatory's program LOIS.
     """
     key = next((key for key in SCALE_KEYS if values.number(key, low=1e-4, high=1000.0)), None)
     scale = values.number(key) if key else None
@@ -123,5 +135,6 @@ def _read_scale_key(values: HeaderValues, other_estimates: Sequence[float]) -> f
         return scale
     if_unbinned = scale * read_binning(values)
     is_lois_key = values.has("LOISVERS") and scale == values.number("PIXSCAL")
-    is_unbinned = is_lois_key or any(_is_same_scale(if_unbinned, other) for other in other_estimates)
+    is_declared = is_lois_key or bool(_UNBINNED.search(read_comment(key or "")))
+    is_unbinned = is_declared or any(_is_same_scale(if_unbinned, other) for other in other_estimates)
     return if_unbinned if is_unbinned else scale

@@ -149,6 +149,8 @@ class CauseKind(StrEnum):
         {"field": CauseMessage("Overexposed: {fraction:percent} of the pixels are saturated",
                           "Keep the shutter closed until you have found the source of the light. For a flat, shorten the "
                           "exposure instead.", BAD),
+         "daylight": CauseMessage("Overexposed by daylight or twilight: the sun is at an altitude of {altitude:.0f}°",
+                             "Observe when the sun is lower, or shorten the exposures.", BAD),
          "spectrum": CauseMessage("Saturated spectrum: {fraction:percent} of the first order is lost",
                              "Repeat it with half the exposure time, or less.", BAD),
          "region": CauseMessage("Saturated region: {unusable:percent} of the field is saturated{place}",
@@ -182,7 +184,8 @@ class CauseKind(StrEnum):
 
     MOVING_TARGET = "moving_target", CauseSpec(
         "Moving target", "The telescope follows a body of the solar system, so that the stars are trailed.",
-        {"trails": CauseMessage("Moving target: stars are trailed by {length:size}, as expected")},
+        {"trails": CauseMessage("Moving target: stars are trailed by {length:size}, as expected"),
+         "followed": CauseMessage("Probably a moving target: stars are trailed by {length:size}, and a source stays sharp in most exposures")},
         explains=(FWHM, ELLIPTICITY), is_always_reported=True, group=MOVEMENT, role=Role.DECLARED)
     ROTATOR = "rotator", CauseSpec(
         "Rotator fault", "The field turned during the exposure. Stars are arcs about its centre, and longest at its edge.",
@@ -367,7 +370,8 @@ class CauseKind(StrEnum):
     CLOUDS = "clouds", CauseSpec(
         "Cloud", "Stars are fainter than under a clear sky at this airmass.",
         {"thin": CauseMessage("Thin cloud: {mag:mag} extinction"),
-         "thick": CauseMessage("Cloud: {mag:mag} extinction", Advice.CHANGE_FIELD)},
+         "thick": CauseMessage("Cloud: {mag:mag} extinction", Advice.CHANGE_FIELD),
+         "uneven": CauseMessage("Cloud: {mag:mag} extinction, uneven over the field", Advice.CHANGE_FIELD, explains=(USABLE,))},
         explains=(TRANSPARENCY, TIME), group=LIGHT, role=Role.GENERAL)
     UNNAMED_FILTER = "unnamed_filter", CauseSpec(
         "Unnamed filter", "No header names a filter, and the stars are steadily fainter than in another night. The night gets "
@@ -470,7 +474,9 @@ class CauseKind(StrEnum):
         "Excess noise", "The pixels scatter more than the sky level and this night's other exposures explain.",
         {"moderate": CauseMessage("Excess noise: {growth:percent} more than the sky background explains", Advice.IF_NOISY),
          "severe": CauseMessage("Excess noise: {ratio:ratio} times what the sky background explains",
-                           Advice.CHECK_TEMPERATURE)},
+                           Advice.CHECK_TEMPERATURE),
+         "speckled": CauseMessage("Excess noise: bright speckles cover {fraction:percent} of the pixels", Advice.IF_CAMERA_FAILS,
+                             Judgement.USABLE, role=Role.SPECIFIC)},
         explains=(TIME,), group=CAMERA, role=Role.CONSEQUENCE)
     UNFIT_CALIB = "unfit_calib", CauseSpec(
         "Calib does not fit", "A master bias, dark or flat makes the sky negative, or adds structure to it.",

@@ -28,6 +28,8 @@ MAX_BRIGHT_OUTLIERS = 5
 """Number of brighter exposures that are outweighed if more exposures before and after them agree on one zero point."""
 MAX_GOOD_FWHM_RATIO, BAD_FWHM_RATIO = 1.35, 1.9
 """FWHM relative to the usual one above which an exposure is not good, and bad."""
+SMALL_SAMPLE_INFLATION = 4.0
+"""The scatter of n values is multiplied by 1 + inflation / (n + 2)."""
 
 
 class Baseline(StoredRecord):
@@ -79,6 +81,11 @@ def measure_scatter(values: Array, centre: float | None = None) -> float:
 
     steps = values[1:] - values[:-1]
     return max(quantiles.robust_scatter(values, centre), quantiles.robust_scatter(steps, 0.0))
+
+
+def inflate_scatter(scatter: float, n: int, inflation: float = SMALL_SAMPLE_INFLATION) -> float:
+    """Return a scatter with an allowance for the small number of values from which it was measured."""
+    return scatter * (1.0 + inflation / (n + 2))
 
 
 def measure_jitter(values: Array) -> float:

@@ -192,7 +192,7 @@ def _check_ellipticity(signals: Signals) -> Check | None:
     baseline = usual.value if usual and usual.n and usual.value < BaselineQuantity.ELLIPTICITY.value.maximum else None
     if name in signals.requirements:
         return _check_set_limit(signals, name, value, baseline, _find_lowest_packaged_limit(signals, name, baseline))
-    if usual is None or signals.setup.is_moving_target:
+    if usual is None or signals.features.setup.is_moving_target:
         return None
     limit = usual.value + signals.thresholds.significance * max(usual.scatter, error)
     # Coma makes defocused stars lopsided, so only the elongation beyond that of the defocused series counts.
@@ -228,7 +228,8 @@ def list_unmeasured(signals: Signals) -> list[NotMeasured]:
     if electronics.n_pending:
         reason = f"{electronics.n_pending} of {electronics.n_expected} have no result yet"
         unmeasured.append((UnmeasuredCode.PENDING_DETECTORS.value, "Remaining CCDs", reason))
-    if features.psf is None and (on_fwhm is None or on_fwhm.limit is not None):
+    has_steady_rings = has_rings(features) and signals.focus.is_steady  # Their diameter stands for the FWHM.
+    if features.psf is None and not has_steady_rings and (on_fwhm is None or on_fwhm.limit is not None):
         unmeasured.append((LimitedQuantity.IMAGE_QUALITY, "FWHM", _explain_missing_psf(signals)))
     if features.is_spectrum and features.spectrum is None:
         unmeasured.append((UnmeasuredCode.SPECTRUM, "Spectrum", "its pipeline measures stars"))
@@ -285,6 +286,8 @@ def _explain_missing_metric(signals: Signals, metric: str) -> str:
 
 def _explain_missing_psf(signals: Signals) -> str:
     if (features := signals.features).is_spectrum:
+        if not signals.looks_like_spectrum:
+            return "it was taken among spectra or arcs, and shows no star field"
         return "this is a spectrum or an arc, not a star field"
     if features.spectrum is not None:
         return "the spectrum is missing, cut off, too faint or saturated"
@@ -302,6 +305,8 @@ def _explain_missing_psf(signals: Signals) -> str:
         return f"the image has {pluralize(sources.n_star_like, 'star')}, but none is bright, unsaturated and isolated"
     if sources.n_sources:
         n_sources = pluralize(sources.n_sources, "source")
+        if signals.counts.is_in_series_of_stars:
+            return f"the image has {n_sources}, but none can be measured as a star"
         return f"this does not look like a star field: the image has {n_sources}, but none has the shape of a star"
     return "no stars were detected"
 

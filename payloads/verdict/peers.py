@@ -7,7 +7,7 @@ from typing import NamedTuple
 import numpy as np
 
 from payloads.verdict.baselines import ExposureHistory, NightBaselines
-from payloads.verdict.estimators import Array
+from payloads.verdict.estimators import N_LASTING_EXPOSURES, Array, find_quantile, inflate_scatter, select_measured
 from payloads.verdict.features.groups.setup import SIMILAR_TIME_RATIO, Units
 from payloads.verdict.features.models import Features
 from payloads.verdict.identity_cache import cache_by_identity
@@ -17,6 +17,8 @@ MAX_RECENT_S = 1800.0
 """Time within which exposures of one field are expected to have the same background, unless the sun or the moon rises."""
 EQUAL_TIME_RATIO = 1.05
 """Maximum ratio of two exposure times that count as equal."""
+STEP_QUARTILE_SIGMAS = 1.63
+"""Upper quartile of the absolute difference of two Gaussian values, in units of their standard deviation."""
 CLEARLY_FAINTER_MAG = 0.12
 """Difference of two zero points that shows cloud in one of the exposures."""
 
@@ -79,13 +81,17 @@ class NightTable:
         The exposure's own row, and its measurements as far as they rest on enough light.
     accepted
         The rows that an observer has graded Good against their verdict.
+    kind
+        What the exposure's series shows; None if that is unknown.
+    is_motion_declared
+        Whether the telescope follows a moving target, or ``is_any_shape_allowed``.
     is_intact
-        The rows whose photometry no damage has biased. Trails are none if ``is_motion_declared``.
+        The rows whose photometry no damage has biased. Trails are none if the motion is declared.
     earlier_nights, later_nights
         The baselines of the other nights in all filters, oldest first.
     """
 
-    def __init__(self, features: Features, history: ExposureHistory, *, is_motion_declared: bool = False) -> None:
+    def __init__(self, features: Features, history: ExposureHistory, *, is_any_shape_allowed: bool = False) -> None:
         records = (*history.accepted, *history.same_field, *history.tonight, features)
         by_position = {record.position: record for record in records}
         self.table = ExposureTable(by_position.values(), features.setup.units)
@@ -97,12 +103,28 @@ class NightTable:
         self._positions = sorted(by_position)
         self.index, self.accepted = self._positions.index(features.position), self._find_rows(history.accepted)
         self.features, self.has_lost_light = self.table.records[self.index], bool(self.table.has_lost_light[self.index])
-        self.is_intact = (self.table.is_damaged_apart_from_motion if is_motion_declared else self.table.is_damaged) == 0
+        self.kind = self.table.kinds[self.index]
+        self.is_motion_declared = is_any_shape_allowed or self.features.setup.is_moving_target
+        is_damaged = self.table.is_damaged_apart_from_motion if self.is_motion_declared else self.table.is_damaged
+        self.is_intact = is_damaged == 0
         self.peers = self._find_peers(history)
 
     def own(self, column: Array) -> float:
         """Return the exposure's own value in a column."""
         return float(column[self.index])
+
+    def measure_scatter(self, column: Array, *, maximum: float) -> float:
+        """Return how much a column changes between successive exposures of this one's series; 0 for a short series.
+
+        Changes above the ``maximum`` are the weather, and not the noise of a measurement.
+        """
+        series = self.peers.comparable & self.peers.same_field & self.peers.equal_length
+        steps = np.diff(select_measured(column[series]))
+        if len(steps) < N_LASTING_EXPOSURES:
+            return 0.0
+        # The upper quartile of the steps ignores a single event, but not a series in which every third value is off.
+        scatter = find_quantile(np.abs(steps), 0.75) / STEP_QUARTILE_SIGMAS
+        return min(inflate_scatter(scatter, len(steps)), maximum)
 
     def _find_rows(self, records: Sequence[Features]) -> Mask:
         positions = {record.position for record in records}

@@ -12,6 +12,7 @@ from payloads.verdict.grades import Factor, Judgement, LimitedQuantity, find_wor
 from payloads.verdict.models import Cause
 from payloads.verdict.rules import RULES, Finding
 from payloads.verdict.signals import Signals
+from payloads.verdict.significance import MAX_LOSS, Standing, weigh_finding
 from payloads.verdict.verdict import Check, find_explanation
 from rapid.base.runtime.numbers import clamp
 
@@ -26,8 +27,6 @@ MIN_PROVISIONAL_FRACTION = 0.25
 """Fraction of an exposure's loss that a cause needs to be named in a provisional verdict."""
 UNKNOWN_CLAIM = 0.5
 """The loss that is assumed for a finding without an estimate."""
-MAX_CLAIM = 0.999
-"""The largest loss that is shared out, because the shares need the logarithm of what remains."""
 
 
 class Diagnosis:
@@ -41,9 +40,11 @@ class Diagnosis:
         The rule's estimate of its loss, and the estimates of all of them for each kind of graded loss.
     cost
         Its share of the graded loss, which is what is shown; None if it has none.
+    is_significant, is_worth_action
+        Whether it is reported even if it explains no missed requirement, and whether its action is advised with it.
     """
 
-    def __init__(self, kind: CauseKind, finding: Finding, *, min_loss: float) -> None:
+    def __init__(self, kind: CauseKind, finding: Finding, standing: Standing) -> None:
         self.kind = kind
         self.finding = finding
         self.message = kind.spec.messages[finding.variant]
@@ -62,8 +63,8 @@ class Diagnosis:
         claim = UNKNOWN_CLAIM if self.loss is None else self.loss
         self.claims = dict.fromkeys(finding.factors, claim)
 
-        has_reportable_loss = kind.spec.is_always_reported or self.loss is None or self.loss >= min_loss
-        self.is_significant = self.grade is not None or (finding.is_significant and has_reportable_loss)
+        self.is_significant = self.grade is not None or standing >= Standing.NOTE
+        self.is_worth_action = standing is not Standing.NOTE  # An ordinary one is reported only for a miss.
 
     def take_over(self, other: "Diagnosis") -> None:
         """Take over the grade and the losses of a finding that it replaces. A declared cause excuses the grade."""
@@ -129,6 +130,10 @@ def diagnose(signals: Signals, checks: Sequence[Check], *, is_provisional: bool 
         kept = _merge_into_sweep(sweep, kept)
 
     _share_out_losses(kept, signals, checks)
+    missed = {check.requirement for check in checks if check.judgement.is_miss}
+    for diagnosis in kept:
+        explains_a_miss = not missed.isdisjoint((*diagnosis.kind.spec.explains, *diagnosis.message.explains))
+        diagnosis.is_worth_action |= explains_a_miss or diagnosis.grade is not None
     if is_provisional:
         kept = _drop_minor(kept, signals, checks)
     return sorted(kept, key=lambda diagnosis: -_weigh(diagnosis, min_loss=signals.thresholds.min_loss))
@@ -161,7 +166,7 @@ def _apply_rules(signals: Signals) -> list[Diagnosis]:
             continue
         finding = RULES[kind](signals)
         if finding is not None:
-            candidates.append(Diagnosis(kind, finding, min_loss=signals.thresholds.min_loss))
+            candidates.append(Diagnosis(kind, finding, weigh_finding(kind, finding, signals)))
     return candidates
 
 
@@ -205,8 +210,8 @@ def _share_out_losses(diagnoses: Sequence[Diagnosis], signals: Signals, checks: 
 
 def _share_out(factor: Factor, remaining: float, diagnoses: Sequence[Diagnosis]) -> None:
     """Divide one factor of the effective exposure time among its causes, in proportion to their own estimates."""
-    weights = [-math.log(1.0 - min(diagnosis.claims[factor], MAX_CLAIM)) for diagnosis in diagnoses]
-    remaining = max(remaining, 1.0 - MAX_CLAIM)
+    weights = [-math.log(1.0 - min(diagnosis.claims[factor], MAX_LOSS)) for diagnosis in diagnoses]
+    remaining = max(remaining, 1.0 - MAX_LOSS)
 
     total_weight = sum(weights)
     if factor is Factor.AREA:

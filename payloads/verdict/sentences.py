@@ -64,7 +64,7 @@ def describe_cause(diagnosis: Diagnosis, features: Features) -> Cause:
         error=finding.size and round(factor * finding.size.error, 3),
         unit=size_unit if finding.unit == "″" else finding.unit,
         text=formatter.format(diagnosis.message.text, **values),
-        advice=formatter.format(diagnosis.message.action, **values),
+        advice=formatter.format(diagnosis.message.action, **values) if diagnosis.is_worth_action else "",
         evidence=evidence,
         cost=loss,
         cost_error=round(finding.loss_error, 3),

@@ -1,7 +1,8 @@
 """The measurements of several exposures as one table, with a column for each quantity and NaN for missing values.
 
-Units and order are settled here, so that nothing above this module converts or sorts. So is whether an exposure has lost
-nearly all its light: what was measured on the remains is left out, and nothing is compared with that exposure.
+Units and order are settled here, so that nothing above this module converts or sorts. So is what each series shows, and
+whether an exposure has lost nearly all its light: what was measured on the remains is left out, and nothing is compared
+with that exposure.
 """
 
 import math
@@ -13,7 +14,7 @@ from operator import attrgetter
 import numpy as np
 from numpy.typing import NDArray
 
-from payloads.gaussian import MAX_HIT_FWHM_PX
+from payloads.gaussian import MAX_HIT_FWHM_PX, MAX_ROUGH_STAR_PX
 from payloads.verdict.estimators import (
     CLEAR_WIDTH_MAG,
     MAX_GOOD_FWHM_RATIO,
@@ -24,14 +25,18 @@ from payloads.verdict.estimators import (
     find_median,
     find_quantile,
 )
+from payloads.verdict.features.groups.background import find_speckle_limit
 from payloads.verdict.features.groups.photometry import CATALOGUE_SYSTEM, MIN_OTHER_FILTER_MAG
 from payloads.verdict.features.groups.record import Estimate
 from payloads.verdict.features.groups.regions import RegionKind
 from payloads.verdict.features.groups.setup import Units
+from payloads.verdict.features.groups.stars import SourceFeatures
 from payloads.verdict.features.models import Features
 from payloads.verdict.features.units import convert_features
 from payloads.verdict.features.wrong_clock import distrust_wrong_clocks
+from payloads.verdict.fixed_sources import find_fixed_systems
 from payloads.verdict.identity_cache import cache_by_identity
+from payloads.verdict.image_kinds import FEW_SOURCES, conform_to_kind, decide_kinds
 from payloads.verdict.star_shapes import has_rings, has_trails, is_out_of_focus, read_round_kurtosis, read_star_size
 from payloads.verdict.unnamed_filters import FluxSeries, find_filter_steps
 
@@ -42,11 +47,12 @@ MAX_DAMAGED_FRACTION, MAX_INTACT_STAR_LOSS = 0.1, 0.2
 """Saturated or empty fraction of the field, and loss from degraded stars, above which the photometry may be biased."""
 LOST_LIGHT_MAG = 2.5
 """Extinction above which an exposure has lost nearly all its light: nine tenths of it."""
-LOST_STAR_FRACTION, FEW_SOURCES, MIN_USUAL_STARS = 0.4, 12, 4
-"""Fraction of a field's usual stars below which they count as lost; the number of sources that dust and hot pixels can
-give; and the number of stars that a field must usually have."""
+LOST_STAR_FRACTION, MIN_USUAL_STARS = 0.4, 4
+"""Fraction of a field's usual stars below which they count as lost, and the number of stars that it must usually have."""
 MIN_SHARPNESS_RATIO = 0.65
 """FWHM, relative to that of the sharpest confirmed stars, that a change of the seeing does not reach."""
+MAX_NOISE_RATIO = 1.2
+"""Noise, relative to that of another exposure, up to which the same faint speckles stand out."""
 
 _READERS: list[Reader] = []
 _NUMBERS: dict[Hashable, int] = {}
@@ -141,6 +147,13 @@ def _leave_out_stars(record: Features) -> Features:
     return record.model_copy(update={"psf": None, "sources": sources, "photometry": photometry, "regions": regions})
 
 
+@cache_by_identity
+def _leave_out_sources(record: Features) -> Features:
+    """Return a record whose sources are a pattern of the sensor as that of an image without any."""
+    sources = SourceFeatures(n_sources=0, n_stars=0, is_blank=True)
+    return _leave_out_stars(record).model_copy(update={"sources": sources, "photometry": None})
+
+
 class ExposureTable:
     """Exposures of one camera in the order of their arrival, as they would have been measured in any given ``units``.
 
@@ -148,10 +161,14 @@ class ExposureTable:
 
     Attributes
     ----------
+    kinds
+        What the series of each row shows; see `payloads.verdict.image_kinds`.
     has_lost_light
         The rows that have lost nearly all their light.
     filter_step_mag
         The light that a filter takes which no header names; see `payloads.verdict.unnamed_filters`.
+    is_speckled
+        The rows with far more single bright pixels than an exposure that would have shown them as well.
     is_too_sharp
         The rows whose "stars" are probably cosmic rays, although their own pixels do not show that.
     is_valid
@@ -189,10 +206,9 @@ class ExposureTable:
     star_size = Column(read_star_size)
     is_out_of_focus = Column(is_out_of_focus)
     has_rings, has_trails = Column(has_rings), Column(has_trails)
-    has_doubtful_psf = Column("has_doubtful_psf")
+    has_doubtful_psf, may_be_hits = Column("has_doubtful_psf"), Column("psf.may_be_hits")
 
     n_ccds = Column("electronics.n_measured", is_positive=True)
-    is_spectrum = Column("is_spectrum")
     n_sources = Column("sources.n_sources")
     n_stars = Column("sources.n_stars")
     n_star_like = Column("sources.n_star_like")
@@ -202,6 +218,7 @@ class ExposureTable:
     is_tied = Column("has_tied_photometry")
     dimming_mag = Column("photometry.dimming_mag")
     dimming_error_mag = Column("photometry.dimming_mag.error")
+    has_streak = Column(lambda record: RegionKind.STREAK in record.regions)
     faded_loss = Column(_read_faded_loss)
     saturated_loss, empty_loss = _make_loss_column(RegionKind.SATURATED), _make_loss_column(RegionKind.EMPTY)
     shadow_loss, glow_loss = _make_loss_column(RegionKind.SHADOW), _make_loss_column(RegionKind.GLOW)
@@ -211,6 +228,7 @@ class ExposureTable:
     level_e = Column("background.level_e")
     noise_e = Column("background.noise_e", is_positive=True)
     level_without_stars_e = Column("background.level_without_stars_e")
+    speckled_fraction = Column("background.speckled_fraction")
     crowding = Column("background.crowding")
     dark_level_e = Column("background.dark_level_e", is_positive=True)
     moon_ratio = Column("background.moon_ratio", is_positive=True)
@@ -228,7 +246,13 @@ class ExposureTable:
         ordered = sorted(records, key=attrgetter("position"))
         if units and set(map(_read_units, ordered)) != {units}:
             ordered = [convert_features(record, units) for record in ordered]
-        self._read(distrust_wrong_clocks(ordered))
+        if fixed := find_fixed_systems(ordered):
+            ordered = [
+                _leave_out_sources(one) if one.photometry and one.photometry.system in fixed else one for one in ordered
+            ]
+        self.kinds = decide_kinds(ordered)
+        self._read(distrust_wrong_clocks(list(map(conform_to_kind, ordered, self.kinds))))
+        self.is_speckled = self._find_speckled()
         self._is_mislabelled = self._find_mislabelled()
         self.filter_step_mag = self._find_filter_steps()
 
@@ -243,6 +267,7 @@ class ExposureTable:
             & (self.is_routine == 1)
             & (self.has_wrong_filter == 0)
             & ~self._is_mislabelled
+            & ~self.is_speckled
         )
 
         self.is_too_sharp = self._find_too_sharp() & (self.has_trails == 0)
@@ -255,6 +280,16 @@ class ExposureTable:
     def _read(self, records: list[Features]) -> None:
         self.records = records
         self.columns = list(np.array(list(map(_read_row, records))).reshape(-1, len(_READERS)).T)
+
+    def _find_speckled(self) -> Mask:
+        is_speckled = self.speckled_fraction > find_speckle_limit(0.0)
+        for index in np.flatnonzero(is_speckled):
+            is_alike = (self.configuration == self.configuration[index]) & (self.corrections == self.corrections[index])
+            is_alike &= (self.exposure_time_s == self.exposure_time_s[index]) & (self.day_obs == self.day_obs[index])
+            is_as_sensitive = is_alike & (self.noise_e < MAX_NOISE_RATIO * self.noise_e[index])
+            lowest = find_quantile(self.speckled_fraction[is_as_sensitive], 0.0)
+            is_speckled[index] = self.speckled_fraction[index] > find_speckle_limit(lowest)
+        return is_speckled
 
     def _find_mislabelled(self) -> Mask:
         """Return the first exposures of fields that are far brighter than those which follow at once, and are steady.
@@ -323,7 +358,8 @@ class ExposureTable:
 
     def _find_too_sharp(self) -> Mask:
         """Return the rows whose sources may be hits, match no other exposure, and are far sharper than all matched stars."""
-        is_suspect: Mask = (self.fwhm_px < MAX_HIT_FWHM_PX) & (self.has_doubtful_psf == 1) & (self.is_for_focus == 0)
+        is_narrow = self.fwhm_px < np.where(self.may_be_hits == 1, MAX_ROUGH_STAR_PX, MAX_HIT_FWHM_PX)
+        is_suspect: Mask = is_narrow & (self.has_doubtful_psf == 1) & (self.is_for_focus == 0)
         if not is_suspect.any():
             return is_suspect
 
@@ -343,7 +379,11 @@ class ExposureTable:
             field = rows & self.where(self.records[index].is_as_deep_in_field)
             n_usual, size = find_quantile(self.n_stars[field], 0.75), find_median(self.star_size[field & ~has_few])
             is_sparse = n_usual >= MIN_USUAL_STARS and self.n_stars[index] < LOST_STAR_FRACTION * n_usual
-            has_few[index] = is_sparse and not self.star_size[index] > MAX_GOOD_FWHM_RATIO * size
+            has_like_rings = self.has_rings[index] and self.has_rings[field & ~has_few].any()
+            has_usual_rings = has_like_rings and self.n_sources[index] >= LOST_STAR_FRACTION * n_usual
+            has_few[index] = (
+                is_sparse and not has_usual_rings and not self.star_size[index] > MAX_GOOD_FWHM_RATIO * size
+            )
         return has_few
 
     @cached_property

@@ -24,6 +24,7 @@ from pydantic import Field
 
 from payloads.verdict.actions import Action
 from payloads.verdict.current import ActionState, Currency, CurrentAction, CurrentVerdict, GradeSource
+from payloads.verdict.features.groups.photometry import Placement
 from payloads.verdict.grades import Judgement, LimitedQuantity
 from payloads.verdict.models import Cause, CauseKind, Evidence
 from rapid.documents import FrozenModel
@@ -192,6 +193,11 @@ class Verdict(FrozenModel):
     causes: tuple[Cause, ...] = Field(default=(), description="The reason for the grade first, then the largest loss.")
     checks: tuple[Check, ...] = ()
     not_measured: tuple[NotMeasured, ...] = ()
+    placement: Placement | None = Field(
+        default=None,
+        exclude_if=not_,
+        description="Without a catalogue: where its stars place it among the exposures of its field.",
+    )
 
     def to_stored(self) -> dict[str, Any]:
         """Return the verdict as JSON for stores and messages."""

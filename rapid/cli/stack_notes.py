@@ -48,7 +48,7 @@ def _describe_separated(folders: Mapping[StackKey, str]) -> Iterator[str]:
     alike = defaultdict(list)
     for key, folder in folders.items():
         letters = "".join(filter(str.isalpha, key.physical_filter)).casefold()
-        alike["they are fields at different positions", key._replace(field=None)].append(folder)
+        alike["they are different fields", key._replace(field=None)].append(folder)
         alike["their binning, size or optics differ", key._replace(geometry="")].append(folder)
         alike["their filters may differ", key._replace(physical_filter=letters)].append(folder)
         if key.field is not None:

@@ -322,6 +322,7 @@ metrics:
   zero_px_fraction: {title: Pixels at zero, unit: "", decimals: 3, description: "Fraction of a bias's pixels that the converter has cut off at zero."}
   lit_patch_sigma: {title: Lit patch, unit: "", decimals: 1, description: "Height of a patch of light within a dark, in units of a pixel's noise."}
   sky_crowding: {title: Crowding, decimals: 1, description: "Variance of the background relative to that from pixel to pixel, if faint stars or other structure clearly raise it."}
+  speckled_fraction: {title: Speckled pixels, decimals: 3, description: "Fraction of the pixels that are bright on their own, such as warm pixels, if there are many."}
   bleed_level_e: {title: Level of bleeds, decimals: 0, description: "Present if stars or a spectrum bleed or clip below the camera's saturation level. Pixels near this level are flagged as suspect."}
   star_count_ok: {title: Enough stars for the PSF, description: "Whether enough stars were found to measure the PSF."}
   n_sources: {title: Detected sources, description: "Number of detected sources."}

@@ -75,7 +75,10 @@ class SeriesJudge:
         verdict, values = compare(with_hindsight=self._with_hindsight)
         if self._with_hindsight and list_warnings(verdict):
             verdict = drop_late_warnings(verdict, compare(with_hindsight=False).verdict)
-        return Assessment(self._follow(verdict, features.setup.begin) or verdict, values)
+        verdict = self._follow(verdict, features.setup.begin) or verdict
+        if features.photometry and features.photometry.placement:
+            verdict = verdict.model_copy(update={"placement": features.photometry.placement})
+        return Assessment(verdict, values)
 
     def judge_without_features(self, summary: ExposureSummary, camera: Camera) -> Verdict | None:
         """Return the verdict on the next exposure, which is a calibration; None for wavefront sensors or guiders."""

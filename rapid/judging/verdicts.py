@@ -54,6 +54,8 @@ N_NEARBY_SUMMARIES = 12
 """Number of summaries to read: this exposure and at least three before it, with up to three pipelines each."""
 N_RECENT_REFERENCES = 3
 """Number of preceding exposures on which the features depend even with a catalogue."""
+MAX_PANELS = 9
+"""Number of photometric systems of one target that are tried if the best references do not match."""
 COMPARISON_CODES = frozenset({UnmeasuredCode.TRANSPARENCY, UnmeasuredCode.BASELINE})
 """The codes in `Verdict.not_measured` of the checks that need other exposures: cloud and the usual FWHM."""
 AUXILIARY_PREFIXES = ("wavefront_", "guider_")
@@ -410,11 +412,12 @@ def _find_references(
     results: ResultsStore,
     store: FeatureStore,
 ) -> Iterator[ReferenceExposure]:
-    """Yield up to five earlier exposures of the field, as photometric references.
+    """Yield some earlier exposures of the field, as photometric references.
 
     The first is the deepest one with round stars. The second is the newest, which still overlaps with this exposure
     if the pointing has drifted for a long time. Both may be one faulty exposure whose sources matched no other, so the
-    others are the best, the newest and the oldest of those that share the most common photometric system.
+    others are the best, the newest and the oldest of those that share the most common photometric system, and then the
+    newest of each other system.
     """
     same_target = [
         earlier_features
@@ -461,7 +464,9 @@ def _find_references(
     seen = set()
     # The later choices are made only if the first ones do not match.
     chosen = (max(group, key=key) for group in (records, usual_records) for key in (rank, attrgetter("position")))
-    for record in chain(chosen, usual_records[:1]):
+    # The panels of a mosaic may share their target and coordinates, and take turns.
+    panels = list({system: record for record, system in candidates}.values())[-MAX_PANELS:]
+    for record in chain(chosen, usual_records[:1], reversed(panels)):
         if record.exposure_id not in seen and (reference := _read_reference(summary, record, results)) is not None:
             yield reference
         seen.add(record.exposure_id)

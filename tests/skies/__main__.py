@@ -1,6 +1,6 @@
 """`make skies`: score the verdicts on real frames, and list those whose result differs from the recorded one.
 
-The exit status is 1 if a result differs or a set fails, and 2 if nothing could be scored.
+The exit status is 1 if a result differs, verdicts are inconsistent or a set fails, and 2 if nothing could be scored.
 """
 
 import argparse
@@ -14,6 +14,7 @@ from pathlib import Path
 import yaml
 
 from tests.run_all import CACHE
+from tests.skies.consistency import advises_too_often
 from tests.skies.labels import FOLDER, FrameSet, load_sets
 from tests.skies.observe import observe
 from tests.skies.pixels import MissingPixelsError, PixelSource
@@ -93,7 +94,8 @@ def main(arguments: Sequence[str]) -> int:
     elif total["results changed"]:
         print("If these changes are intended, record them with --accept.")
         return 1
-    return int(bool(total["sets failed"] or (options.fail_on_skip and total["sets skipped"])))
+    is_inconsistent = total["inconsistencies"] or (not options.names and advises_too_often(total))
+    return int(bool(is_inconsistent or total["sets failed"] or (options.fail_on_skip and total["sets skipped"])))
 
 
 if __name__ == "__main__":

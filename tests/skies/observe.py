@@ -21,6 +21,7 @@ from tests.support.waiting import TIMEOUT_S, wait_until
 
 CAMERA = "Cam"
 CUTOUT_KEYS = ("DATE-OBS", "EXPTIME", "OBJECT", "IMAGETYP", "INSTRUME", "AIRMASS")
+SERIES_FIELDS = ("day_obs", "object_name", "physical_filter", "exposure_time_s")
 POLL_S = 0.2
 LAST_ALERT_S = 5.0
 """Time that the alert on a night's last frame may take."""
@@ -49,6 +50,8 @@ class Answer:
         The reason, the advice and the further causes.
     leading_kind, kinds
         The kind of the cause that gives the reason, and those of all shown causes.
+    series
+        The night, target, filter and exposure time; empty for a calibration.
     """
 
     grade: str
@@ -57,6 +60,9 @@ class Answer:
     leading_kind: str = ""
     kinds: tuple[str, ...] = ()
     fwhm_px: float | None = None
+    series: tuple[object, ...] = ()
+    is_spectrum: bool = False
+    has_action: bool = False
 
 
 def _run_command(system: Installation, *arguments: object) -> str:
@@ -137,7 +143,8 @@ class _Observer:
         headline = response["headline"]
         causes = response["verdict"]["causes"]
         text = " ".join(filter(None, (headline["reason"], headline["advice"], *headline["also"])))
-        sigma_px = self._get(f"exposures/{exposure}")["row"]["metrics"].get("psf_sigma_px_median")
+        row = self._get(f"exposures/{exposure}")["row"]
+        sigma_px = row["metrics"].get("psf_sigma_px_median")
         return Answer(
             grade=response["verdict"]["judgement"],
             reason=headline["reason"],
@@ -145,6 +152,9 @@ class _Observer:
             leading_kind=causes[0]["kind"] if causes and headline["reason"] else "",
             kinds=tuple(cause["kind"] for cause in causes if cause["text"].lower() in text.lower()),
             fwhm_px=sigma_px and SIGMA_TO_FWHM * sigma_px,
+            series=tuple(map(row.get, SERIES_FIELDS)) if row.get("is_sky", True) else (),
+            is_spectrum=any(entry["code"] == "spectrum" for entry in response["verdict"]["not_measured"]),
+            has_action=bool(headline["advice"]),
         )
 
     def count_alerts(self, answers: Sequence[Answer]) -> int:

@@ -7,6 +7,7 @@ from dataclasses import dataclass, field
 
 import yaml
 
+from tests.skies.consistency import count_good_frames, list_inconsistencies
 from tests.skies.labels import FOLDER, Frame, FrameSet
 from tests.skies.observe import Answer
 
@@ -76,6 +77,11 @@ def score_set(frame_set: FrameSet, answers: Sequence[Answer], n_alerts: int) -> 
         score.counts["right"] += not mistakes
         score.counts["keepers graded Bad"] += frame.is_keeper and answer.grade == "bad"
         score.counts["rejects graded Good"] += frame.is_reject and answer.grade == "good"
+
+    score.counts += count_good_frames(answers)
+    for problem in list_inconsistencies(answers):
+        print(f"{frame_set.name}: {problem}", flush=True)
+        score.counts["inconsistencies"] += 1
 
     if frame_set.max_alerts is not None:
         n_excess = max(n_alerts - frame_set.max_alerts, 0)

@@ -16,9 +16,9 @@ HEADER = {"INSTRUME": "GardenCam", "EGAIN": 1.0, "XPIXSZ": 3.76, "FOCALLEN": 160
 LIGHT_HEADER = {"OBJECT": "M67", "RA": 132.8, "DEC": 11.8}
 
 
-def draw_stars(*, n=90, fwhm_px=3.0, path=((0.0, 0.0),)):
+def draw_stars(*, n=90, fwhm_px=3.0, path=((0.0, 0.0),), seed=1):
     """Return the electrons of the field's stars, which follow a path [px] during the exposure."""
-    image, places, (y, x) = np.zeros(SHAPE), np.random.default_rng(1), np.mgrid[-25:26, -25:26]
+    image, places, (y, x) = np.zeros(SHAPE), np.random.default_rng(seed), np.mgrid[-25:26, -25:26]
     for _ in range(n):
         row, column = places.uniform(30, np.subtract(SHAPE, 30))
         squares = [(x - column % 1 - dx) ** 2 + (y - row % 1 - dy) ** 2 for dx, dy in path]

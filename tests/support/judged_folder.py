@@ -51,10 +51,7 @@ def judge_folder(raws: Path, data: Path) -> JudgedFolder:
     def add(exposure: JudgedExposure) -> None:
         judged.exposures[exposure.files[0].stem] = exposure
 
-    def add_note(note: str) -> None:
-        (judged.flats if note.startswith("On 2") else judged.notes).append(note)
-
-    callbacks = ResultCallbacks(add, problems.append, lambda: None, add_note)
+    callbacks = ResultCallbacks(add, problems.append, lambda: None, judged.notes.append, judged.flats.append)
     settings = make_settings(inherit_from_running_system=False)
     asyncio.run(judge_exposures(files.exposures, settings, callbacks, folder=data, n_workers=1))
     assert not problems, problems

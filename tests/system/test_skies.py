@@ -2,12 +2,14 @@
 
 import gzip
 import subprocess
+from dataclasses import replace
 
 import pytest
 import yaml
 
 from tests.compatibility.write_nights import write_raw
 from tests.skies.__main__ import main
+from tests.skies.consistency import advises_too_often, count_good_frames, list_inconsistencies
 from tests.skies.labels import FOLDER, load_sets
 from tests.skies.observe import Answer
 from tests.skies.pixels import MissingPixelsError, PixelSource, compute_checksum
@@ -73,6 +75,15 @@ def test_each_mistake_is_named_and_a_condition_claims_nothing(frame_set):
     wrong = Answer("bad", text="Run a focus sweep.", fwhm_px=5.0)
     assert list(list_mistakes(frame, wrong)) == ["should be good", "should not say focus", "wrong FWHM"]
     assert not list(list_mistakes(frame, Answer("good", text="If it lasts, run a focus sweep.", fwhm_px=3.6)))
+
+
+def test_verdicts_that_contradict_each_other_are_found_without_labels():
+    stars = Answer("good", fwhm_px=3.0, series=("M13",))
+    spectrum = Answer("cannot_tell", series=("M13",), is_spectrum=True)
+    streaked = replace(stars, kinds=("streaks",), has_action=True)
+    assert not list(list_inconsistencies([*[stars] * 5, streaked, replace(spectrum, series=("Vega",))]))
+    assert len(list(list_inconsistencies([*[streaked] * 5, spectrum]))) == 2
+    assert [advises_too_often(count_good_frames([streaked, *[stars] * n])) for n in (10, 100)] == [True, False]
 
 
 def test_every_labelled_frame_has_a_source_known_topics_and_a_recorded_result():

@@ -9,6 +9,7 @@ import numpy as np
 from payloads import quantiles
 from payloads.measured import get_number
 from payloads.verdict.features.areas import MIN_USABLE_DEPTH
+from payloads.verdict.features.detectors import MAX_SATURATED_FRACTION, measure_saturation
 from payloads.verdict.features.groups.background import Background, BackgroundStructure
 from payloads.verdict.features.groups.record import Estimate, round_estimate
 from payloads.verdict.features.groups.setup import ExposureSetup
@@ -35,6 +36,8 @@ def measure_background(
         The level of a dark sky for this camera and band, if it is known [electron/s].
     """
     level = finite_median(read_column(rows, "sky_level_e")) if rows else get_number(metrics, "sky_level_e_median")
+    if level is None and (finite_median(measure_saturation(rows, camera)) or 0.0) > MAX_SATURATED_FRACTION:
+        level = max(amp.saturation * amp.gain for amp in camera.detectors[0].amps)
     if level is None:
         return None
     illuminated_fraction, separation, moon_altitude, sun_altitude = (
@@ -54,6 +57,7 @@ def measure_background(
         noise_e=get_number(metrics, "sky_noise_e_median"),
         is_level_known=is_sky_level_known(rows),
         crowding=_measure_crowding(rows),
+        speckled_fraction=read_speckled_fraction(rows),
         dark_level_e=dark_sky_e_s * setup.exposure_time_s if dark_sky_e_s and setup.exposure_time_s else None,
         moon_ratio=moon_ratio,
         moon_altitude_deg=moon_altitude,
@@ -61,6 +65,11 @@ def measure_background(
         gradient=_fit_gradient(rows, camera) if is_sky_level_known(rows) else None,
         structure=_measure_structure(rows),
     )
+
+
+def read_speckled_fraction(rows: Sequence[DetectorLike]) -> float:
+    """Return the fraction of the typical CCD's pixels that are bright on their own."""
+    return finite_median(np.nan_to_num(read_column(rows, "speckled_fraction"))) or 0.0
 
 
 def _measure_crowding(rows: Sequence[DetectorLike]) -> float | None:

@@ -9,6 +9,8 @@ MAX_DEPTH_MMAG = 50_000
 """Range of `measure_depth_mmag` on each side of zero, for exposures whose stars were matched."""
 UNMATCHED_MMAG = -2 * MAX_DEPTH_MMAG
 """What is added to it for the others."""
+SPOILING_SPECKLES = 0.02
+"""Fraction of speckled pixels that lowers the rating by a factor of e. Several of them are then in each aperture."""
 
 
 @cache_by_identity
@@ -19,6 +21,7 @@ def rate_reference(record: Features) -> float:
         return 0.0
     flux: float = 10.0 ** (-0.4 * photometry.dimming_mag.value) * (record.setup.exposure_time_s or 0.0)
     ellipticity = psf.ellipticity.value if psf.ellipticity else 0.5
+    flux *= math.exp(-sky.speckled_fraction / SPOILING_SPECKLES)
     return flux / (sky.noise_e * psf.fwhm_px) * (1.0 - ellipticity) ** 2 * (1.0 - record.star_loss) ** 4
 
 

@@ -14,6 +14,8 @@ from payloads.verdict.features.inputs import DetectorLike, SummaryLike, finite_m
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.expected_detectors import read_expected_detectors
 
+MAX_SATURATED_FRACTION = 0.5
+"""Fraction of saturated pixels above which an exposure is overexposed. The brightest stars saturate a thousandth."""
 PENDING_STATES = frozenset({"queued", "running"})
 MISSING_REASONS = {
     None: "not_read",

@@ -113,7 +113,8 @@ def extract_features(
     header_setup = read_setup(summary, camera, rows)
     camera = camera_in_mode(camera, header_setup.readout_mode)
     exposure = _Exposure(summary, camera, rows)
-    if rows and all(row.metrics.get("quality_mode") == "spectrum" for row in rows):
+    is_spectrum = bool(rows) and all(row.metrics.get("quality_mode") == "spectrum" for row in rows)
+    if is_spectrum and not any("n_sources" in row.metrics for row in rows):
         return _describe_unmeasured_spectrum(exposure, header_setup, late_detectors)
 
     n_pending = count_pending(summary, camera, late_detectors)
@@ -153,6 +154,7 @@ def extract_features(
         day_obs=exposure.day_obs,
         setup=setup,
         electronics=sound.electronics,
+        is_spectrum=is_spectrum,
         sources=sources,
         psf=psf,
         photometry=_describe_photometry(exposure, flux, best_region_mag=best_region_mag, other_filter=other_filter),
@@ -180,7 +182,7 @@ def _measure_stars(
 def _describe_unmeasured_spectrum(
     exposure: _Exposure, setup: ExposureSetup, late_detectors: frozenset[int]
 ) -> Features:
-    """Return the features of a spectrum that a pipeline for stars has recognised."""
+    """Return the features of a spectrum in which a pipeline for stars has not looked for any."""
     electronics = measure_electronics(exposure.summary, exposure.camera, exposure.rows, late_detectors=late_detectors)
     return Features(
         exposure_id=exposure.exposure_id,

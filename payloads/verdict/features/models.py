@@ -34,7 +34,9 @@ class Features(StoredRecord):
     day_obs: int = 0
     setup: ExposureSetup
     electronics: ElectronicsFeatures
-    is_spectrum: bool = Field(default=False, description="Whether it is a spectrum or an arc, and not a star field.")
+    is_spectrum: bool = Field(
+        default=False, description="Whether it looks like a spectrum or an arc. Its series decides."
+    )
     spectrum: SpectrumFeatures | None = Field(default=None, exclude_if=not_)
     sources: SourceFeatures | None = None
     psf: Psf | None = None

@@ -14,8 +14,10 @@ import numpy as np
 from payloads.quantiles import median
 from payloads.verdict.estimators import MAX_GOOD_FWHM_RATIO
 from payloads.verdict.features.areas import MIN_VIGNETTED_FLUX
+from payloads.verdict.features.background import read_speckled_fraction
 from payloads.verdict.features.faded_stars import find_faded_stars
-from payloads.verdict.features.groups.photometry import CATALOGUE_SYSTEM, MIN_OTHER_FILTER_MAG, Photometry
+from payloads.verdict.features.groups.background import find_speckle_limit
+from payloads.verdict.features.groups.photometry import CATALOGUE_SYSTEM, MIN_OTHER_FILTER_MAG, Photometry, Placement
 from payloads.verdict.features.groups.record import Estimate, round_estimate
 from payloads.verdict.features.groups.setup import ExposureSetup
 from payloads.verdict.features.groups.stars import Psf
@@ -129,6 +131,8 @@ def measure_against_references(
             is_vignetted = _has_other_vignetting(comparison, setup)
             # Another filter changes the flux of each star by its colour.
             is_comparable = not _may_have_other_filter(dimming, setup, reference, info)
+            # The speckles of a spoiled reference pass for stars, and add to the flux of the real ones.
+            is_comparable &= read_speckled_fraction(reference.rows) <= find_speckle_limit(read_speckled_fraction(rows))
             if is_comparable and dimming.value > -MAX_BRIGHTENING_MAG:
                 min_unchanged_flux = MIN_VIGNETTED_FLUX if is_vignetted else 1.0
                 rows = comparison.compare_by_area(min_unchanged_flux=min_unchanged_flux)
@@ -138,7 +142,13 @@ def measure_against_references(
                 faded = find_faded_stars(*comparison.compare_cores(dimming.value), fwhm_ratio=fwhm_ratio)
             error = math.hypot(dimming.error, VIGNETTING_ERROR_MAG * is_vignetted)
             photometry = tie_to_reference(Estimate(value=dimming.value, error=error), reference, setup, psf)
-            photometry = photometry.model_copy(update={"range_mag": _measure_extinction_range(rows), "faded": faded})
+            photometry = photometry.model_copy(
+                update={
+                    "range_mag": _measure_extinction_range(rows),
+                    "faded": faded,
+                    "placement": comparison.find_placement(),
+                }
+            )
             n_known = len(comparison.reference_stars.measured)
             return FluxMeasurement(
                 rows, photometry, "it is the clearest of this field so far", n_known, is_recognised=True
@@ -150,19 +160,24 @@ def measure_against_references(
     n_known = max((len(item.reference_stars.measured) for item in same_field_comparisons), default=0)
     for comparison in same_field_comparisons:
         if (dimming := comparison.estimate_dimming_by_rank()) is not None:
-            return FluxMeasurement(rows, tie_to_reference(dimming, comparison.reference, setup, psf), "", n_known)
-    is_wrong_field = setup.ra_deg is not None and any(
+            photometry = tie_to_reference(dimming, comparison.reference, setup, psf)
+            photometry = photometry.model_copy(update={"placement": comparison.find_placement()})
+            return FluxMeasurement(rows, photometry, "", n_known)
+    is_other_field = any(
         item.is_conclusive and not item.reference.features.may_show_only_hits for item in same_field_comparisons
     )
     has_stars = any(row.areas.get("star_x") for row in rows)
+    placement = Placement(origin=exposure_id, is_other_field=is_other_field)
     return FluxMeasurement(
         rows,
-        Photometry(system=exposure_id or -1, dimming_mag=Estimate(value=0.0)) if has_stars else None,
+        Photometry(system=exposure_id or -1, dimming_mag=Estimate(value=0.0), placement=placement)
+        if has_stars
+        else None,
         "there is no catalogue, and no earlier exposure with these stars and this filter"
         if has_stars
         else "there are too few stars",
         n_known,
-        is_recognised=False if is_wrong_field else None,
+        is_recognised=False if is_other_field and setup.ra_deg is not None else None,
     )
 
 

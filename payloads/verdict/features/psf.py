@@ -7,6 +7,7 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
+from payloads.gaussian import MAX_ROUGH_STAR_PX, SIGMA_TO_FWHM
 from payloads.measured import get_number
 from payloads.quality.psf_regions import find_shape_pattern, read_samples
 from payloads.verdict.contributions import AuxiliaryMeasurements, FieldShapes, GuideStarBlur
@@ -129,6 +130,8 @@ def measure_sources(
         ring_diameter_arcsec=None if ring_px is None else ring_px * setup.pixel_arcsec,
         trail_fraction=median("trail_fraction") or 0.0,
         trail_length_arcsec=median("trail_length_arcsec"),
+        n_untrailed=total("n_point_sources"),
+        brightest_px=_list_brightest_pixels(rows),
         double_fraction=median("double_part") or 0.0,
         double_distance_arcsec=median("double_distance_arcsec"),
         displaced_fraction=median("displaced_flux_fraction") or 0.0,
@@ -138,6 +141,17 @@ def measure_sources(
         is_blank=all(row.metrics.get("is_blank") for row in rows),
         pointing_offset_arcsec=finite_median(offsets),
     )
+
+
+def _list_brightest_pixels(rows: Sequence[DetectorLike]) -> tuple[tuple[int, int], ...]:
+    """Return the pixels of a single CCD's brightest stars; nothing if they are too few, or too wide for warm pixels."""
+    if len(rows) != 1 or not SIGMA_TO_FWHM * read_column(rows, "psf_sigma_px")[0] < MAX_ROUGH_STAR_PX:
+        return ()
+    x, y, mag = np.array([rows[0].areas.get(f"star_{name}", ()) for name in ("x", "y", "mag")], dtype=np.float64)
+    if np.count_nonzero(np.isfinite(mag)) < MIN_RELIABLE_STARS:
+        return ()
+    # A group of warm pixels is centred on a pixel or between two, and neither must be rounded by chance.
+    return tuple(sorted((int(x[star] + 0.25), int(y[star] + 0.25)) for star in np.argsort(mag)[:MIN_RELIABLE_STARS]))
 
 
 def find_trailed_or_doubled_detectors(rows: Sequence[DetectorLike]) -> NDArray[np.bool_]:

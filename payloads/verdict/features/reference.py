@@ -4,6 +4,7 @@ The earlier exposure takes the place of the catalogue, so that the same code fin
 fields.
 """
 
+import cmath
 import math
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
@@ -18,6 +19,7 @@ from payloads.gaussian import MAD_TO_SIGMA
 from payloads.quality import area_grid
 from payloads.quality.area_grid import EDGE_MARGIN_PX, MIN_STARS_PER_AREA, N_AREAS, Array
 from payloads.quantiles import median, median_by_group
+from payloads.verdict.features.groups.photometry import Placement
 from payloads.verdict.features.groups.record import Estimate
 from payloads.verdict.features.inputs import DetectorLike, PlainDetector, ReferenceExposure
 from payloads.verdict.features.quorum import MAX_OUTLIERS
@@ -101,6 +103,10 @@ class StarComparison:
         self.dimming_mag = self.current_stars.mag[current_indices] - self.reference_stars.mag[reference_indices]
         shifts_deg = self.current_stars.field_deg[current_indices] - self.reference_stars.field_deg[reference_indices]
         self.shift_arcsec = 3600.0 * median(np.hypot(*shifts_deg.T)) if len(shifts_deg) else 0.0
+        self._pairs_deg = (
+            self.current_stars.field_deg[current_indices] @ np.array([1.0, 1.0j]),
+            self.reference_stars.field_deg[reference_indices] @ np.array([1.0, 1.0j]),
+        )
         self._error_mag = np.hypot(
             self.current_stars.error_mag[current_indices], self.reference_stars.error_mag[reference_indices]
         )
@@ -114,6 +120,18 @@ class StarComparison:
     def is_conclusive(self) -> bool:
         """Whether a failed match implies a different field."""
         return self._matcher.is_conclusive
+
+    def find_placement(self) -> Placement:
+        """Return where the exposure lies on the origin of its reference. Without matched stars, it lies on the reference."""
+        earlier = self.reference.features
+        placement = (earlier.photometry and earlier.photometry.placement) or Placement(origin=earlier.exposure_id)
+        if not self.is_matched:
+            return placement
+
+        current, reference = self._pairs_deg
+        rotation = cmath.rect(1.0, cmath.phase(np.vdot(current - current.mean(), reference - reference.mean())))
+        offset_deg = complex(reference.mean() - rotation * current.mean())
+        return placement.place(3600.0 * offset_deg / earlier.setup.field_arcsec, rotation)
 
     def measure_dimming(self) -> Estimate | None:
         """Return how much fainter the stars are than in the reference; None if the field was not recognised."""

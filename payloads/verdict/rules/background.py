@@ -8,8 +8,9 @@ from payloads.verdict.features.groups.record import Estimate
 from payloads.verdict.features.groups.regions import RegionKind
 from payloads.verdict.grades import Factor
 from payloads.verdict.models import Evidence
-from payloads.verdict.rules.finding import Finding, find_region, make_evidence, rule
+from payloads.verdict.rules.finding import Finding, find_region, make_evidence, make_percentage, rule
 from payloads.verdict.signals import Signals
+from payloads.verdict.signals.sky import BACKGROUND_SCATTER
 from payloads.verdict.star_shapes import has_trails
 
 MIN_TWILIGHT_RATIO, MIN_MOONLIGHT_RATIO = 3.0, 1.5
@@ -23,8 +24,6 @@ MAX_GOOD_LEVEL_RATIO = 3.0
 
 That scatter is then mostly from warm pixels or crowding, which calibration removes, unlike the noise of the new light.
 """
-BACKGROUND_SCATTER = 0.07
-"""Scatter of the log level and of the log variance of the background about their predictions."""
 MIN_DARK_NOISE_RATIO = 1.4
 """Ratio of measured to expected noise at which darks are advised."""
 
@@ -64,7 +63,9 @@ def find_moonlight(signals: Signals) -> Finding | None:
 
 def _is_cloudy(signals: Signals) -> bool:
     extinction = signals.light.extinction
-    return extinction is not None and extinction.value > 2 * extinction.error
+    if extinction is None or extinction.value <= extinction.error:
+        return False
+    return extinction.value > 2 * extinction.error or signals.light.has_cloudy_neighbour
 
 
 def _find_unexplained_light(signals: Signals) -> Finding | None:
@@ -110,7 +111,7 @@ def find_bright_sky(signals: Signals) -> Finding | None:
 @rule(CauseKind.STRAY_LIGHT)
 def find_stray_light(signals: Signals) -> Finding | None:
     """Find unexplained light that is uneven across a mosaic, or extra light in a part of the field."""
-    if signals.light.is_hidden_by_cloud:
+    if signals.light.is_hidden_by_cloud or signals.light.is_cloud_uneven:
         return None
     gradient = signals.features.background and signals.features.background.gradient
     is_uneven = gradient and gradient.value > max(MIN_GRADIENT, 3 * gradient.error)
@@ -144,10 +145,11 @@ def _describe_noise(variant: str, ratio: float) -> Finding:
 @rule(CauseKind.EXCESS_NOISE)
 def find_excess_noise(signals: Signals) -> Finding | None:
     """Find more noise than the sky level and the night's other exposures explain, such as stripes or a warm sensor."""
+    if fraction := signals.sky.new_speckled_fraction:
+        return Finding("speckled", [make_percentage("Single bright pixels", fraction)], {"fraction": fraction})
     if (ratio := signals.factors[Factor.NOISE] ** -0.5) <= 1.0:
         return None
-    is_significant = signals.thresholds.is_significant(2.0 * math.log(ratio), BACKGROUND_SCATTER)
-    return replace(_describe_noise("severe" if ratio > 2.0 else "moderate", ratio), is_significant=is_significant)
+    return _describe_noise("severe" if ratio > 2.0 else "moderate", ratio)
 
 
 @rule(CauseKind.MISSING_DARK)

@@ -4,6 +4,7 @@ from dataclasses import replace
 from statistics import mode
 
 from payloads.verdict.causes import CauseKind
+from payloads.verdict.features.detectors import MAX_SATURATED_FRACTION
 from payloads.verdict.features.groups.record import Estimate
 from payloads.verdict.features.groups.regions import RegionKind
 from payloads.verdict.formatting import format_names
@@ -12,8 +13,8 @@ from payloads.verdict.models import Evidence
 from payloads.verdict.rules.finding import Finding, find_region, make_percentage, rule
 from payloads.verdict.signals import Signals
 
-MAX_SATURATED_FRACTION = 0.5
-"""Fraction of saturated pixels above which an exposure is overexposed. The brightest stars saturate a thousandth."""
+MIN_DAYLIGHT_SUN_DEG = -12.0
+"""Altitude of the sun above which the sky can saturate an exposure."""
 MIN_NOISELESS_FRACTION = 0.9
 """Fraction of the amplifiers without read noise above which the whole readout has failed, not just a readout board."""
 
@@ -22,7 +23,9 @@ MIN_NOISELESS_FRACTION = 0.9
 def find_overexposure(signals: Signals) -> Finding | None:
     """Find that most pixels, or those of a part of the field, are saturated."""
     if (saturated := signals.features.electronics.saturated_fraction) > MAX_SATURATED_FRACTION:
-        return Finding("field", [make_percentage("Saturated pixels", saturated)], {"fraction": saturated})
+        is_day = signals.sky.sun_altitude_deg > MIN_DAYLIGHT_SUN_DEG
+        values = {"fraction": saturated, "altitude": signals.sky.sun_altitude_deg}
+        return Finding("daylight" if is_day else "field", [make_percentage("Saturated pixels", saturated)], values)
     if (spectrum := signals.features.spectrum) and spectrum.is_saturated:
         evidence = make_percentage("Saturated rows of the first order", spectrum.saturated_fraction)
         return Finding("spectrum", [evidence], {"fraction": spectrum.saturated_fraction})

@@ -27,7 +27,10 @@ class Finding:
     factors
         The kinds of graded loss that it explains.
     is_significant
-        Whether it stands out from the normal scatter. If not, it is only reported to explain a missed limit.
+        False if the rule knows it to be ordinary, whatever its loss. It is then only reported to explain a missed limit.
+        `payloads.verdict.significance` tests all others.
+    has_free_remedy
+        Whether its action is a measured correction that takes no time from observing, so that any loss is worth it.
     size, unit
         The size of the effect on the image.
     place, components
@@ -42,6 +45,7 @@ class Finding:
     loss_error: float = 0.0
     factors: Sequence[Factor] = ()
     is_significant: bool = True
+    has_free_remedy: bool = False
     size: Estimate | None = None
     unit: str = ""
     place: str = ""

@@ -36,16 +36,23 @@ def _find_dimming(signals: Signals, extinction: Estimate | None) -> Finding | No
         loss=1.0 - remaining,
         loss_error=0.8 * math.log(10.0) * remaining * extinction.error,
         factors=[Factor.TRANSPARENCY],
-        is_significant=signals.thresholds.is_significant(extinction.value, extinction.error),
         size=extinction,
         unit="mag",
     )
 
 
+def _stands_out(signals: Signals, dimming: Finding) -> bool:
+    return dimming.size is not None and signals.thresholds.is_significant(dimming.size.value, dimming.size.error)
+
+
 @rule(CauseKind.CLOUDS)
 def find_cloud(signals: Signals) -> Finding | None:
-    """Find that stars are fainter than under a clear sky, evenly across the field."""
-    return None if signals.light.patchy_range else _find_dimming(signals, signals.light.uniform_extinction)
+    """Find that stars are fainter than under a clear sky, in all of the field."""
+    if signals.light.patchy_range:
+        return None
+    if signals.light.is_cloud_uneven and (dimming := _find_dimming(signals, signals.light.extinction)):
+        return replace(dimming, variant="uneven", factors=[Factor.TRANSPARENCY, Factor.AREA])
+    return _find_dimming(signals, signals.light.uniform_extinction)
 
 
 @rule(CauseKind.PATCHY_CLOUDS)
@@ -53,7 +60,8 @@ def find_patchy_cloud(signals: Signals) -> Finding | None:
     """Find an extinction that varies across the field, while the background does not."""
     if (range_mag := signals.light.patchy_range) and (dimming := _find_dimming(signals, signals.light.extinction)):
         return dimming.as_variant("field", low=range_mag[0], high=range_mag[1])
-    return None if signals.field.unlit_regions else find_region(signals, RegionKind.DIMMED, "region")
+    is_explained = signals.field.unlit_regions or signals.light.is_cloud_uneven
+    return None if is_explained else find_region(signals, RegionKind.DIMMED, "region")
 
 
 @rule(CauseKind.LIGHT_MISSING)
@@ -64,12 +72,12 @@ def find_loss_of_light(signals: Signals) -> Finding | None:
         evidence = Evidence(what="Vignetting, from the header", value=state.vignetting.value)
         dimming = _find_dimming(signals, signals.light.extinction)
         is_lasting = state.is_vignetted_throughout and "dome" not in signals.setup.header_conflicts
-        if dimming and dimming.is_significant and (is_lasting or _is_sky_dimmed_too(signals)):
+        if dimming and _stands_out(signals, dimming) and (is_lasting or _is_sky_dimmed_too(signals)):
             return dimming.as_variant("vignetted", evidence)
         # The dome often touches the beam for a moment, so the header alone counts only if the loss is not measured.
         if extinction is None and RegionKind.SHADOW not in signals.field.regions:
             return Finding("reported", [evidence])
-    if extinction is None or not (dimming := _find_dimming(signals, extinction)) or not dimming.is_significant:
+    if extinction is None or not (dimming := _find_dimming(signals, extinction)) or not _stands_out(signals, dimming):
         return None
     transparency = 10.0 ** (-0.4 * extinction.value)
     if psf and psf.halo and signals.field.is_even:  # An uneven background looks like halos.
@@ -102,6 +110,8 @@ def find_shadow(signals: Signals) -> Finding | None:
     if finding := find_region(signals, RegionKind.SHADOW, "edge"):
         variant = "centre" if signals.field.regions[RegionKind.SHADOW].is_central else "edge"
         return replace(finding, variant=variant, loss=max(loss, finding.loss or 0.0))
+    if signals.light.is_cloud_uneven:
+        return None
     if loss or dark_fraction:
         evidence = make_evidence("Background that is missing", 100 * deficit, unit="%", digits=1)
         variant = "edge" if dark_fraction else "background"

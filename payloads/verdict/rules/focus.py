@@ -25,6 +25,8 @@ The fit attributes a part of any round blur to defocus.
 """
 MIN_SWEEP_LOSS = 0.3
 """Loss of effective exposure time above which a focus sweep is worth its time."""
+MIN_MOVE_STEPS = 1.5
+"""Distance from best focus, in the smallest steps of the focuser, that rounding alone can give."""
 MAX_TILT_FRACTION = 0.5
 """Fraction of the PSF's area from a fitted tilt above which rings are attributed to the tilt. A sweep would not help."""
 FIT_DISTURBING_REGIONS = frozenset({RegionKind.SHADOW, RegionKind.GLOW, RegionKind.EMPTY, RegionKind.SATURATED})
@@ -59,7 +61,8 @@ def _find_fitted_defocus(signals: Signals) -> Finding | None:
         variant = "sweep"
     finding = describe_contribution(variant, budget, budget.focus, evidence)
     finding = finding.as_variant(variant, move=-offset_um, offset=abs(offset_um))
-    return replace(finding, is_significant=offset.is_from_donuts or fraction > signals.blur.ordinary_change)
+    is_significant = offset.is_from_donuts or fraction > signals.blur.ordinary_change
+    return replace(finding, is_significant=is_significant, has_free_remedy=variant == "move")
 
 
 def _find_rings(signals: Signals) -> Finding | None:
@@ -116,6 +119,8 @@ def _find_wrong_position(signals: Signals, rings: Finding | None) -> Finding | N
     is_flatter = advice.is_unconfirmed and -signals.blur.flattening.sigma > signals.thresholds.significance
     if advice.action is not FocusAction.MOVE and not is_flatter:
         return None
+    if abs(advice.position - advice.current_position) <= max(advice.error or 0.0, MIN_MOVE_STEPS * unit.resolution):
+        return None
     expected = unit.format(advice.position, advice.error)
     values = {
         "position": unit.format(advice.position),
@@ -131,7 +136,7 @@ def _find_wrong_position(signals: Signals, rings: Finding | None) -> Finding | N
         return None
     variant = "focuser" if advice.is_after_wrong_move else "expected"
     finding = describe_blur(variant, 1.0 - 1.0 / ratio**2, make_evidence("FWHM relative to that in focus", ratio))
-    return finding.as_variant(variant, evidence, growth=ratio - 1.0, **values)
+    return replace(finding.as_variant(variant, evidence, growth=ratio - 1.0, **values), has_free_remedy=True)
 
 
 def _describe_position(unit: FocuserUnit, position: float, error: float | None) -> Evidence:

@@ -81,14 +81,16 @@ def _find_motion(signals: Signals, variant: str, *sources: MotionSource) -> Find
 
 @rule(CauseKind.MOVING_TARGET)
 def find_moving_target(signals: Signals) -> Finding | None:
-    """Find trailed stars where the header says that the telescope follows a moving target, or no shape is required."""
+    """Find trailed stars where the header or the series shows that the telescope follows a moving target, or no shape is required."""
     if not signals.is_motion_declared:
         return None
+    is_inferred = signals.features.setup.is_moving_target and not signals.setup.is_moving_target
+    variant = "followed" if is_inferred else "trails"
     if trails := _find_trails(signals) or _find_smear(signals):
-        return Finding("trails", trails.evidence, trails.values)
+        return Finding(variant, trails.evidence, trails.values)
     if (motion := _find_motion(signals, "trails", *MotionSource)) and motion.is_significant and motion.size:
         # An even trail of length L has the second moment L² / 12 along its direction.
-        return Finding("trails", motion.evidence, {"length": motion.size.value * math.sqrt(24.0) / SIGMA_TO_FWHM})
+        return Finding(variant, motion.evidence, {"length": motion.size.value * math.sqrt(24.0) / SIGMA_TO_FWHM})
     return None
 
 

@@ -94,10 +94,10 @@ def find_no_stars(signals: Signals) -> Finding | None:
     sources, counts, setup = signals.features.sources, signals.counts, signals.setup
     if sources is None or not (counts.is_starless and counts.has_enough_ccds):
         return None
-    is_spectrum = signals.features.spectrum is not None
+    is_spectrum = signals.features.is_spectrum or signals.features.spectrum is not None
     if (counts.are_stars_expected or is_spectrum) and signals.light.is_hidden_by_cloud:
         return _count_stars(signals, "cloud")
-    if is_spectrum and sources.n_sources:
+    if is_spectrum and sources.n_sources and not sources.is_blank:
         return Finding("faint_spectrum", [Evidence(what="First order", value="hardly above the noise")])
     if is_spectrum:
         return Finding("spectrum", [Evidence(what="First order", value="not found")])
@@ -132,4 +132,4 @@ def find_pointing_error(signals: Signals) -> Finding | None:
         return None
     evidence = make_evidence("Offset from the header's coordinates", offset, unit="″", digits=1)
     variant = "far" if fraction > FAR_OFFSET_FRACTION else "offset"
-    return Finding(variant, [evidence], {"offset": offset, "fraction": fraction}, loss=fraction)
+    return Finding(variant, [evidence], {"offset": offset, "fraction": fraction}, loss=fraction, has_free_remedy=True)

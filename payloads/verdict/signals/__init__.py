@@ -31,6 +31,8 @@ class Signals:
     ----------
     features, setup
         Its own measurements, as far as they rest on enough light.
+    looks_like_spectrum
+        Whether its own pixels show a spectrum. The `features` have the kind of its series.
     metrics
         Its metrics, which only a site's own requirements read.
     requirements, metric_requirements, thresholds
@@ -38,7 +40,7 @@ class Signals:
     usual, sky, field, light, focus, blur, counts
         The signals, by subject.
     is_motion_declared
-        Whether the header says that the telescope follows a moving target, or the program requires no round stars.
+        Whether the header or the series shows a moving target, or the program requires no round stars.
     factors
         The fraction of the effective exposure time that remains after each kind of loss; 1 if it is not measured. They
         come from measurements and baselines alone, so no diagnosis can change them. None is above 1: good seeing does
@@ -58,6 +60,7 @@ class Signals:
         metrics: Mapping[str, Any] | None = None,
     ) -> None:
         self.setup = features.setup
+        self.looks_like_spectrum = features.is_spectrum
         self.metrics = metrics or {}
 
         purpose = RequirementContext(**{name: getattr(self.setup, name) for name in RequirementContext.model_fields})
@@ -65,10 +68,9 @@ class Signals:
         self.metric_requirements = requirements.select_on_metrics(purpose)
         self.thresholds = requirements.thresholds
         on_fwhm = self.requirements.get(LimitedQuantity.IMAGE_QUALITY)
-        self.is_motion_declared = self.setup.is_moving_target or self._is_any_shape_allowed()
 
-        night = NightTable(features, history, is_motion_declared=self.is_motion_declared)
-        self.features = night.features
+        night = NightTable(features, history, is_any_shape_allowed=self._is_any_shape_allowed())
+        self.features, self.is_motion_declared = night.features, night.is_motion_declared
         self.usual = UsualValues(night, self.thresholds)
         self.sky = SkySignals(night, self.usual)
         self.focus = FocusSignals(night, on_fwhm)

@@ -19,6 +19,7 @@ from payloads.verdict.estimators import (
     find_best_lasting,
     find_median,
     find_quantile,
+    inflate_scatter,
     list_measured,
 )
 from payloads.verdict.features.blur_budget import GAUSSIAN_KURTOSIS
@@ -30,7 +31,7 @@ from payloads.verdict.peers import NightTable
 from payloads.verdict.requirements import Requirement
 from payloads.verdict.signals.field import FieldSignals
 from payloads.verdict.signals.focus import FocusSignals
-from payloads.verdict.signals.usual import Deviation, UsualValues, inflate_scatter
+from payloads.verdict.signals.usual import Deviation, UsualValues
 from payloads.verdict.star_shapes import is_out_of_focus, read_round_kurtosis
 
 ORDINARY_CHANGE_FACTOR, MAX_ORDINARY_CHANGE = 2.5, 0.3
@@ -126,7 +127,10 @@ class BlurSignals:
     @property
     def has_usual_size(self) -> bool:
         """Whether the FWHM is close to that of exposures in focus. Some telescopes often have flat-topped stars."""
-        return self.fwhm < MAX_GOOD_FWHM_RATIO * self._read_usual(BaselineQuantity.LOG_FWHM)
+        usual = self._read_usual(BaselineQuantity.LOG_FWHM)
+        if (tonight := self._usual.tonight(BaselineQuantity.LOG_FWHM)) and tonight.n >= N_LASTING_EXPOSURES:
+            usual = max(usual, math.exp(tonight.value))  # What most of a series lacks is noise in one of its exposures.
+        return self.fwhm < MAX_GOOD_FWHM_RATIO * usual
 
     @property
     def usual_seeing(self) -> float:

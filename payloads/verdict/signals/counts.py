@@ -16,10 +16,11 @@ from payloads.verdict.estimators import (
 )
 from payloads.verdict.features.groups.photometry import CATALOGUE_SYSTEM
 from payloads.verdict.features.groups.stars import SourceFeatures
-from payloads.verdict.peers import NightTable
+from payloads.verdict.image_kinds import FEW_SOURCES, ImageKind
+from payloads.verdict.peers import CLEARLY_FAINTER_MAG, NightTable
 from payloads.verdict.signals.expected_background import predict_from_rows
 from payloads.verdict.star_shapes import has_rings, has_trails
-from payloads.verdict.table import FEW_SOURCES, LOST_STAR_FRACTION, MIN_USUAL_STARS, Mask
+from payloads.verdict.table import LOST_STAR_FRACTION, MIN_USUAL_STARS, Mask
 
 MIN_EXPECTED_STARS = 8
 """Number of stars that an exposure must be expected to show before their absence is a fault."""
@@ -45,6 +46,8 @@ class CountSignals:
         Whether stars were looked for, and neither they nor rings were found.
     has_lost_light
         Whether so little light is left that the shapes of its sources are not believed.
+    is_in_series_of_stars
+        Whether its series shows stars, trailed or not.
     are_too_sharp
         Whether its sources are sharper than this camera's stars can be.
     """
@@ -62,6 +65,7 @@ class CountSignals:
         min_stars = max(1.0, electronics.n_results / 10)
         self.is_starless = night.own(night.table.n_stars) < min_stars and not has_rings(night.features)
         self.has_lost_light = night.has_lost_light
+        self.is_in_series_of_stars = night.kind in {ImageKind.STARS, ImageKind.TRACKED_OBJECT}
         self.are_too_sharp = bool(night.table.is_too_sharp[night.index])
 
     @property
@@ -78,19 +82,18 @@ class CountSignals:
 
     @cached_property
     def is_star_field(self) -> bool:
-        """Whether its sources are known stars, or several of one shape, or are from a camera that has shown stars."""
+        """Whether its series shows stars, or else its own sources do, or are from a camera that has shown some."""
         night = self._night
         table = night.table
         features = night.features
-        if self._sources.is_recognised or has_rings(features) or self._sources.n_stars >= FEW_SOURCES:
+        if self.is_in_series_of_stars or self._sources.is_recognised or has_rings(features) or has_trails(features):
+            return True
+        if self._sources.n_stars >= FEW_SOURCES:
             return True
 
         others = table.select(table.is_valid & (np.arange(len(table.records)) != night.index))
         has_shown_stars = any(record.has_certain_stars for record in others)
         has_shown_stars |= any(BaselineQuantity.LOG_FWHM.name in other.quantities for other in night.earlier_nights)
-        if has_trails(features):  # Lines that fill the slit of a spectrograph look the same.
-            return has_shown_stars or not (table.is_spectrum == 1).any()
-
         have_one_shape = features.has_certain_stars or self._sources.displaced_fraction > 0
         return not self.has_scenery and (have_one_shape or has_shown_stars)
 
@@ -141,6 +144,14 @@ class CountSignals:
         table = night.table
         is_field_known = self._sources.is_recognised or night.features.setup.ra_deg is not None
         if night.features.sources is None or not is_field_known:
+            return False
+
+        # Sources are counted if they resemble the PSF. One from few stars of the usual flux may be wrong, and resemble none.
+        has_usual_stars = self._sources.n_stars >= LOST_STAR_FRACTION * self.n_usual
+        is_undimmed = (night.peers.comparable & night.peers.same_system).any() and (
+            table.measure_extinction(night.index) < CLEARLY_FAINTER_MAG
+        )
+        if night.features.psf and not night.features.psf.is_certain and has_usual_stars and is_undimmed:
             return False
 
         n_found = self._sources.n_star_like

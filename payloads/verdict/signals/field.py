@@ -66,8 +66,9 @@ class FieldSignals:
         return 1.0 - n_lost_ccds / max(electronics.n_expected, 1)
 
     def _is_abnormal(self, kind: RegionKind, region: Region) -> bool:
-        if kind is RegionKind.STREAK:
-            return True
+        if kind is RegionKind.STREAK:  # What most exposures have belongs to the sensor or to the field.
+            has_streak = self._night.table.has_streak[self._night.peers.tonight]
+            return len(has_streak) < N_LASTING_EXPOSURES or has_streak.mean() < 0.5
 
         deviation = self._usual.deviation(BaselineQuantity[kind.name], error=region.loss.error)
         # A loss that is measured on stars varies with the seeing, so a small one is not reported.

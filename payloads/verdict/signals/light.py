@@ -33,7 +33,10 @@ THROUGHPUT_PRIOR_MAG, MAX_THROUGHPUT_OFFSET_MAG = 0.055, 0.25
 CLEAR_PRIOR_MAG, MIN_CLEAR_SCATTER_MAG = 0.03, 0.015
 """Scatter of the zero point under a clear sky: the prior before it is measured, and its lower limit."""
 MAX_DIMMING_ERROR_MAG = 0.12
-"""Maximum error of an insignificant extinction. With a larger error, the extinction counts as not measured."""
+"""Maximum error of an insignificant extinction. With a larger one, or with twice that value, it counts as not measured."""
+MAX_STAR_SCATTER_MAG, MIN_COUNTED_STARS = 0.2, 4
+"""Scatter between exposures that one star can have, among warm pixels or on a nebula. It falls with the root of their
+number, of which at least this many are assumed."""
 SHARPER_ERROR_MAG, WIDER_ERROR_MAG = 0.15, 0.05
 """Error of an extinction per unit change of the log FWHM since the clear exposures.
 
@@ -129,14 +132,24 @@ class LightSignals:
             self._estimate_airmass_error(clear),
             self._estimate_aperture_error(clear),
         )
+        is_coarse = error > MAX_DIMMING_ERROR_MAG or value > 2.0 * MAX_DIMMING_ERROR_MAG
+        error = math.hypot(error, 0.0 if self.has_catalogue else self._measure_series_scatter(level))
 
         is_new_clearest = not self.has_catalogue and value < -CLEARLY_FAINTER_MAG  # The others were cloudy.
-        is_uncertain = error > MAX_DIMMING_ERROR_MAG and not self._thresholds.is_significant(abs(value), error)
+        is_uncertain = is_coarse and not self._thresholds.is_significant(abs(value), error)
         if is_new_clearest or is_uncertain:
             return None
 
         moved_mag = -2.5 * math.log10(max(1.0 - measure_displaced_fraction(self._night.features), 0.01))
         return Estimate(value=min(value, max(value - moved_mag, 0.0)), error=error)
+
+    def _measure_series_scatter(self, level: Baseline) -> float:
+        """Return the scatter of those exposures of the series that may be clear."""
+        night = self._night
+        may_be_clear = self._rows & night.is_intact & (night.table.dimming_mag < level.value + MIN_NEARBY_CLOUD_MAG)
+        dimming_mag = np.where(may_be_clear, night.table.dimming_mag, math.nan)
+        n_stars = max(MIN_COUNTED_STARS, night.own(night.table.n_stars))
+        return night.measure_scatter(dimming_mag, maximum=MAX_STAR_SCATTER_MAG / math.sqrt(n_stars))
 
     def _estimate_aperture_error(self, clear: Mask) -> float:
         """Return the error from a FWHM or a noise that differs from that of the clear exposures."""
@@ -175,14 +188,34 @@ class LightSignals:
     def is_hidden_by_cloud(self) -> bool:
         """Whether the stars are gone, and the last or the next exposure that shows some is dimmed by cloud."""
         night = self._night
+        return (night.has_lost_light or night.own(night.table.n_stars) == 0) and self.has_cloudy_neighbour
+
+    @property
+    def has_cloudy_neighbour(self) -> bool:
+        """Whether cloud dims a near exposure before or after this one, or both of them however far they are."""
+        night = self._night
         table = night.table
-        if not (night.has_lost_light or night.own(table.n_stars) == 0):
+        is_near = np.abs(table.begin_s - night.own(table.begin_s)) <= MAX_RECENT_S
+        measured = np.flatnonzero(night.peers.tonight & np.isfinite(table.dimming_mag))
+        neighbours = [*measured[measured < night.index][-1:], *measured[measured > night.index][:1]]
+        cloudy = [index for index in neighbours if table.measure_extinction(index) > MIN_NEARBY_CLOUD_MAG]
+        return len(cloudy) == 2 or bool(is_near[cloudy].any())
+
+    @cached_property
+    def is_cloud_uneven(self) -> bool:
+        """Whether parts of the field are darker or brighter under a thick cloud, which then explains that too.
+
+        Even the best part must be dimmed, or else the neighbouring exposures. A dome or a lamp leaves those as they were.
+        """
+        kinds = self._field.regions.keys() - {RegionKind.STREAK}
+        has_patches = bool(kinds & {RegionKind.DIMMED, RegionKind.GLOW}) or any(self._sky.shadow)
+        if self.extinction is None or self.uniform_extinction is None or RegionKind.SHADOW in kinds or not has_patches:
             return False
 
-        is_near = np.abs(table.begin_s - night.own(table.begin_s)) <= MAX_RECENT_S
-        measured = np.flatnonzero(night.peers.tonight & is_near & np.isfinite(table.dimming_mag))
-        neighbours = [*measured[measured < night.index][-1:], *measured[measured > night.index][:1]]
-        return any(table.measure_extinction(index) > MIN_NEARBY_CLOUD_MAG for index in neighbours)
+        is_dimmed_everywhere = self._thresholds.is_significant(
+            self.uniform_extinction.value, self.uniform_extinction.error
+        )
+        return self.extinction.value > MIN_NEARBY_CLOUD_MAG and (is_dimmed_everywhere or self.has_cloudy_neighbour)
 
     @property
     def patchy_range(self) -> tuple[float, float] | None:

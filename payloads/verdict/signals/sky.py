@@ -40,6 +40,10 @@ BRIGHT_TWILIGHT_DEG = (-12.0, -3.0)
 """Altitudes of the sun between which twilight at least doubles the sky. Stars under a higher sun mean a wrong clock."""
 MAX_TWILIGHT_CHANGE = 1.5
 """Factor by which haze or the scatter of the measurement may raise the variance of the sky while twilight fades."""
+BACKGROUND_SCATTER = 0.07
+"""Scatter of the log level and of the log variance of the background about their predictions."""
+MAX_VARIANCE_SCATTER = 0.15
+"""Scatter of the log variance between exposures that the sensor and the measurement can give."""
 MAX_READ_NOISE_E = 30.0
 MAX_SHORTER_RATIO = 0.8
 """Maximum relative length of an exposure that counts as shorter."""
@@ -68,6 +72,8 @@ class SkySignals:
         The predicted background with the moon, and the most that twilight adds, relative to a dark sky.
     min_twilight_ratio
         The least factor by which the sun has brightened the sky, if no measurement shows how dark it can be; otherwise 1.
+    new_speckled_fraction
+        The fraction of single bright pixels, if like exposures have far fewer; otherwise 0.
     level_ratio
         The level relative to the highest one that is no fault.
     sky_factor, noise_factor
@@ -83,6 +89,7 @@ class SkySignals:
         self.level_e = night.own(table.level_e)
         self.can_show_shadow = night.features.background is None or (sky.shows_sky and not sky.includes_offset)
 
+        self.new_speckled_fraction = sky.speckled_fraction if table.is_speckled[night.index] else 0.0
         self.moonlit = sky.moon_ratio or 1.0
         self.sun_altitude_deg = night.own(table.sun_altitude_deg)
         self.twilight = predict_twilight_ratio(sky.sun_altitude_deg)
@@ -111,6 +118,11 @@ class SkySignals:
         if has_seen_night or self.is_dark_sky_known or not is_bright:
             return 1.0
         return 1.0 + predict_twilight_ratio(self.sun_altitude_deg) / predict_twilight_ratio(lowest_deg)
+
+    @cached_property
+    def variance_scatter(self) -> float:
+        """The scatter of the log variance within the exposure's series."""
+        return self._night.measure_scatter(2.0 * np.log(self._night.table.noise_e), maximum=MAX_VARIANCE_SCATTER)
 
     @cached_property
     def over_dark_sky(self) -> float:

@@ -14,7 +14,9 @@ from payloads.verdict.estimators import (
     BAD_FWHM_RATIO,
     MAX_GOOD_FWHM_RATIO,
     MIN_BASELINE_EXPOSURES,
+    SMALL_SAMPLE_INFLATION,
     Baseline,
+    inflate_scatter,
     measure_scatter,
 )
 from payloads.verdict.peers import NightTable
@@ -23,8 +25,8 @@ from rapid.definitions.camera.readout import Optics
 
 PRIOR_DECAY = 2.0
 """Number of exposures over which the weight of the prior scatter falls by a factor of e."""
-SMALL_SAMPLE_INFLATION, SEEING_INFLATION = 4.0, 9.0
-"""The scatter of n values is multiplied by 1 + inflation / (n + 2). The seeing needs more, because it varies slowly."""
+SEEING_INFLATION = 9.0
+"""The `SMALL_SAMPLE_INFLATION` of the seeing, which needs more because it varies slowly."""
 MAX_NIGHT_WEIGHT = 20
 """Maximum weight of a night, in exposures."""
 MIN_ESTABLISHED_NIGHTS = 5
@@ -197,11 +199,6 @@ def _drop_blurred(nights: Sequence[Baseline]) -> Sequence[Baseline]:
         return nights
     sharpest = min((night.value for night in nights if night.n >= MIN_BASELINE_EXPOSURES), default=math.inf)
     return [night for night in nights if night.value <= sharpest + math.log(BAD_FWHM_RATIO)]
-
-
-def inflate_scatter(scatter: float, n: int, inflation: float = SMALL_SAMPLE_INFLATION) -> float:
-    """Return a scatter with an allowance for the small number of values from which it was measured."""
-    return scatter * (1.0 + inflation / (n + 2))
 
 
 def _blend_with_prior(spec: QuantitySpec, measured: Baseline, n_effective: int, prior_scatter: float) -> Baseline:

@@ -79,6 +79,9 @@ def judge(
     cache: Annotated[
         bool, typer.Option(help="Keep measurements and masters in your cache folder, and use those of earlier runs.")
     ] = True,
+    verbose: Annotated[
+        bool, typer.Option("--verbose", help="Print every note and skipped file, and which flats were applied.")
+    ] = False,
 ) -> None:
     """Grade the exposures in files or folders, and summarise each night.
 
@@ -128,7 +131,7 @@ def judge(
         elif chosen_grades is not None:
             output = FileListOutput(null=null, sky_only=sky_only, grades=chosen_grades)
         else:
-            output = TableOutput(cameras, file_problems, sky_only=sky_only)
+            output = TableOutput(cameras, file_problems, sky_only=sky_only, is_verbose=verbose)
         for problem in file_problems:
             output.add_problem(problem)
         judged = _judge_cameras(
@@ -139,6 +142,7 @@ def judge(
             n_workers=workers,
             solves=solve,
             cache=cache_folder,
+            is_verbose=verbose,
         )
         is_described = report or isinstance(output, TableOutput)
         descriptions = [lines for of_camera in judged if is_described for lines in describe_nights(*of_camera)]
@@ -174,25 +178,33 @@ def _judge_cameras(
     n_workers: int | None,
     solves: bool,
     cache: "CacheFolder | None",
+    is_verbose: bool,
 ) -> "list[JudgedCamera]":
     """Judge the exposures of each camera in turn, with a progress bar if standard error is a terminal."""
     import asyncio
 
     from payloads.kernel import store
-    from rapid.cli.judge.notes import describe_missing_metadata, describe_pixel_guesses, describe_unsolved
+    from rapid.cli.judge.notes import (
+        NotePrinter,
+        describe_doubtful_scale,
+        describe_missing_metadata,
+        describe_pixel_guesses,
+        describe_unsolved,
+    )
     from rapid.cli.judge.observers import find_observers_word
     from rapid.system.standalone.judge import judge_exposures
     from rapid.system.standalone.reporting import ResultCallbacks
 
+    notes = NotePrinter(is_verbose=is_verbose)
     for note in describe_missing_metadata(cameras):
-        print_note(note)
+        notes.add(note)
     if cameras and not store.count_kernels(limit=1):
         print_note("Kernels are compiled once on this machine, which takes a minute or so.")
     judged: list[JudgedCamera] = []
     with show_progress("Judging", sum(len(camera_files.exposures) for camera_files in cameras)) as advance:
         for camera_files in cameras:
             add_exposure = partial(output.add_exposure, has_pixel_scale=camera_files.camera.has_pixel_scale)
-            callbacks = ResultCallbacks(add_exposure, output.add_problem, advance, print_note)
+            callbacks = ResultCallbacks(add_exposure, output.add_problem, advance, notes.add, notes.add_detail)
             data_folder, n_earlier = Path(tempfile.mkdtemp(dir=folder)), len(output.exposures)
             observers = find_observers_word(camera_files.camera.name, camera_files.exposures)
             if any(observers.limits.values()):
@@ -211,8 +223,11 @@ def _judge_cameras(
             )
             output.finish_camera(camera_files.camera)
             judged.append((camera_files.camera, output.exposures[n_earlier:], data_folder))
+            for note in describe_doubtful_scale(camera_files.camera, output.exposures[n_earlier:]):
+                notes.add(note)
     for note in describe_pixel_guesses(output.exposures):
-        print_note(note)
+        notes.add(note)
     for note in describe_unsolved(cameras, output.exposures) if solves else ():
-        print_note(note)
+        notes.add(note)
+    notes.finish()
     return judged

@@ -55,8 +55,10 @@ def describe_nights(camera: Camera, judged: Sequence[JudgedExposure], folder: Pa
     with open_results_in(folder) as results:
         for day_obs, summaries in read_nights(camera, judged, results):
             if (digest := digest_night(_make_night(judged, summaries), camera)).exposures:
-                yield wrap_sentences([format_night_title(camera.name, day_obs), *digest.sentences])
-    season = add_up_season(grade_judged(camera, judged), camera)
+                is_dated = any(exposure.begin for exposure in digest.exposures)
+                title = format_night_title(camera.name, day_obs) if is_dated else f"{camera.name}, without a start time"
+                yield wrap_sentences([title, *digest.sentences])
+    season = add_up_season(grade_judged(camera, [one for one in judged if one.summary.is_sky]), camera)
     if sum(len(night.targets or ()) for night in season.nights) > 1:  # Otherwise the sentences have said it all.
         yield describe_season(season, with_nights=False)
 

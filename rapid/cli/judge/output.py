@@ -4,6 +4,7 @@ import os
 import shutil
 import sys
 from abc import ABC, abstractmethod
+from collections import Counter
 from collections.abc import Sequence
 from dataclasses import asdict
 from pathlib import Path
@@ -22,6 +23,7 @@ from rapid.base.text.plurals import pluralize
 from rapid.cli.file_choice import UNTYPED_NOTE, ChosenFileList, describe_choice, describe_grades
 from rapid.cli.file_lists import as_operand
 from rapid.cli.judge.cameras import CameraFiles
+from rapid.cli.judge.conclusion import conclude
 from rapid.cli.judge.nights import grade_judged
 from rapid.cli.output import print_csv, print_json, print_note
 from rapid.definitions.camera.models import Camera
@@ -39,7 +41,10 @@ ERROR_GRADE, SKIPPED_GRADE = "error", "skipped"
 """The ``grade`` of a file that cannot be judged, and of one that is not a raw (a processed copy or a coadd)."""
 
 MAX_LINE_LENGTH, MIN_REASON_LENGTH = 160, 48
-"""Reasons in the table are cut to the width of the terminal, within these limits. CSV and JSON have them whole."""
+"""The table cuts what follows a cause to the width of the terminal, within these limits. CSV and JSON have all of it."""
+
+MAX_SKIPPED_ROWS = 3
+"""Number of skipped files of one kind that the table lists without --verbose. The totals count all of them."""
 
 QUANTITIES_IN_TABLE = (LimitedQuantity.IMAGE_QUALITY, LimitedQuantity.ELLIPTICITY, LimitedQuantity.TRANSPARENCY)
 
@@ -61,7 +66,7 @@ def describe_exposure(judged_exposure: JudgedExposure, *, has_pixel_scale: bool)
     is_doubtful = verdict.judgement is Judgement.BAD and may_be_calibration(summary)
     untyped_note = UNTYPED_NOTE if is_doubtful else ""
     cause, current = (
-        " ".join(filter(None, [untyped_note, verdict.reason, *other_causes, *unchecked_notes])),
+        " ".join(filter(None, [verdict.reason, *other_causes, untyped_note, *unchecked_notes])),
         judged_exposure.current,
     )
     return {
@@ -200,15 +205,22 @@ class GradeOutput(ABC):
 
 
 class TableOutput(GradeOutput):
-    """Prints an aligned table, without the advice of the verdicts, which comes too late. Files are named within their folder.
+    """Prints an aligned table, and the advice only at its end. Files are named within their folder.
 
     A reason that repeats is shortened. Good calibrations are only counted, unless they are asked for or are all there is.
     """
 
     def __init__(
-        self, cameras: Sequence[CameraFiles], problems: Sequence[FileProblem], *, sky_only: bool | None
+        self,
+        cameras: Sequence[CameraFiles],
+        problems: Sequence[FileProblem],
+        *,
+        sky_only: bool | None,
+        is_verbose: bool,
     ) -> None:
         super().__init__(sky_only=sky_only)
+        self._is_verbose = is_verbose
+        self._n_skipped: Counter[str] = Counter()
         exposures = [exposure.files for camera in cameras for exposure in camera.exposures]
         parents = [files[0].parent for files in exposures]
         is_comparable = len({parent.is_absolute() for parent in parents}) == 1
@@ -230,6 +242,12 @@ class TableOutput(GradeOutput):
             self._print(describe_exposure(judged_exposure, has_pixel_scale=has_pixel_scale), judged_exposure.verdict)
             sys.stdout.flush()
 
+    def finish(self, nights: Sequence[str]) -> None:
+        """Print the paragraphs on the nights, the totals, and what to keep and to do."""
+        super().finish(nights)
+        for line in conclude(self.exposures):
+            print(one_line(line), file=sys.stderr)
+
     def _format_name(self, path: Path, n_files: int) -> str:
         name = path.relative_to(self._folder) if self._folder in path.parents else path
         return one_line(as_operand(name)) + (f" (+{n_files - 1})" if n_files > 1 else "")
@@ -244,7 +262,10 @@ class TableOutput(GradeOutput):
         start = f"{file:{self._file_column_width}}  {grade:11} {numbers[0]:>7}  {numbers[1]:>6}  {numbers[2]:>7}  "
         width = shutil.get_terminal_size().columns if sys.stdout.isatty() else MAX_LINE_LENGTH
         room = max(min(width, MAX_LINE_LENGTH) - len(start), MIN_REASON_LENGTH)
-        print((start + one_line(f"{reason[: room - 1]}…" if cut and len(reason) > room else reason)).rstrip())
+        cause, separator, rest = reason.partition(". ")
+        if cut and rest and len(reason) > room:
+            reason = f"{cause}{separator}{rest[: max(room - len(cause) - 3, 0)]}…"
+        print((start + one_line(reason)).rstrip())
 
     def _print(self, row: Row, verdict: Verdict | None) -> None:
         if self._is_empty:
@@ -252,7 +273,9 @@ class TableOutput(GradeOutput):
             return
         name, grade = self._format_name(Path(row["file"]), row["n_files"]), _grade_title(row["grade"])
         if verdict is None:
-            self._print_line(name, grade, ("", "", ""), row["cause"])
+            self._n_skipped[row["error"]["code"]] += row["grade"] == SKIPPED_GRADE
+            if self._is_verbose or self._n_skipped[row["error"]["code"]] <= MAX_SKIPPED_ROWS:
+                self._print_line(name, grade, ("", "", ""), row["cause"])
         elif row["image_type"] in {"bias", "dark", "flat"}:
             if verdict.reason or row["grade"] != Judgement.GOOD or not self._hides_good_calibrations:
                 self._print_line(name, grade, (f"({row['image_type']})", "", ""), row["cause"], cut=True)
@@ -263,12 +286,14 @@ class TableOutput(GradeOutput):
                 "-" if row["ellipticity"] is None else f"{row['ellipticity']:.2f}",
                 "-" if row["transparency"] is None else format_percent(row["transparency"]),
             )
-            if row["cause"].startswith(UNTYPED_NOTE) or row["grade"] != verdict.judgement:
+            if row["grade"] != verdict.judgement:
                 self._print_line(name, grade, numbers, row["cause"], cut=True)
                 return
             needs_limit = not _is_explained_by_columns(verdict)
             reason = summarise_reason(verdict, with_numbers=needs_limit) or row["cause"]
-            self._print_line(name, grade, numbers, reason, cut=not needs_limit)
+            if is_doubtful := UNTYPED_NOTE in row["cause"]:
+                reason = f"{reason} {UNTYPED_NOTE}"
+            self._print_line(name, grade, numbers, reason, cut=not (needs_limit or is_doubtful))
 
 
 class ChoiceOutput(GradeOutput):

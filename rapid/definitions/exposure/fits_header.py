@@ -140,6 +140,13 @@ class FitsStructure:
         """Header of the primary HDU."""
         return self.hdus[0].header
 
+    def read_comment(self, key: str) -> str:
+        """Return the comment of a number's card in the headers up to that of the first image; empty without one."""
+        headers = bytes(self.data[: self.images[0].data_offset if self.images else 0]).decode("latin-1")
+        cards = (headers[start : start + CARD_BYTES] for start in range(0, len(headers), CARD_BYTES))
+        card = next((card for card in cards if card.partition("=")[0].removeprefix("HIERARCH").strip() == key), "")
+        return card.partition("/")[2].strip()
+
     @cached_property
     def images(self) -> tuple[Hdu, ...]:
         """HDUs that hold an image; small cameras write theirs into the primary one."""

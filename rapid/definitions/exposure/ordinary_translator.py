@@ -1,5 +1,6 @@
 """Read the headers of other observatories and of acquisition programs, once `common_keys` has renamed their keys."""
 
+import re
 from datetime import datetime
 
 from rapid.definitions.camera.models import Camera
@@ -7,6 +8,7 @@ from rapid.definitions.camera.readout import Readout
 from rapid.definitions.exposure.common_keys import BIAS_NAME
 from rapid.definitions.exposure.header_values import HeaderValues
 from rapid.definitions.exposure.header_words import NO_TARGET, parse_image_type
+from rapid.definitions.exposure.mistyped_darks import MAX_BIAS_TIME_S
 from rapid.definitions.exposure.models import ImageType
 from rapid.definitions.exposure.processed_files import list_applied_calibs
 from rapid.definitions.exposure.raw_wcs import angle_from_wcs, read_wcs
@@ -18,6 +20,9 @@ from rapid.definitions.exposure.readout_keys import (
 )
 from rapid.definitions.exposure.translator import Conflicts, Fields, Observation, Translator
 
+_OPAQUE_FILTER = re.compile("opaque|dark", re.IGNORECASE)
+"""The slot of a filter wheel that serves as a shutter."""
+
 
 class OrdinaryTranslator(Translator):
     """Any camera without the headers of the Rubin Observatory."""
@@ -26,9 +31,16 @@ class OrdinaryTranslator(Translator):
         """Return the binning, the gain and the other settings."""
         return read_readout(values, camera)
 
-    def check_image_type(self, values: HeaderValues, conflicts: Conflicts) -> ImageType:  # noqa: ARG002 - as the base class
-        """Return the image type, unless it rests on a placeholder."""
+    def check_image_type(self, values: HeaderValues, conflicts: Conflicts) -> ImageType:
+        """Return the image type, unless it rests on a placeholder, or the exposure time contradicts it."""
         image_type = self.image_type(values)
+        if image_type is ImageType.BIAS and (time_s := self.exposure_time_s(values) or 0.0) > MAX_BIAS_TIME_S:
+            conflicts["image_type"] = (
+                f"Its header calls it a bias, but it was exposed for {time_s:g} s, so it counts as a dark."
+            )
+            return ImageType.DARK
+        if image_type is ImageType.UNKNOWN and _OPAQUE_FILTER.fullmatch(self.physical_filter(values) or ""):
+            return ImageType.DARK
         if image_type is ImageType.BIAS and self._is_bias_doubtful(values, self.begin(values)):
             return ImageType.UNKNOWN
         return image_type

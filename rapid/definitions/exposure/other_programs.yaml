@@ -115,7 +115,7 @@
 # Conventions of no single program
 - {kind: stack, header: {STACKCNT: *several}, count: STACKCNT, total_s: TOTALEXP LIVETIME}
 - {kind: stack, header: {IMAGETYP IMGTYPE OBSTYPE OBS-TYPE OBS_TYPE FRAMETYP EXPTYPE IMTYPE FRAME: master}, count: NCOMBINE}
-- {kind: stack, header: {ZBITPIX BITPIX: '^-'}, path: &combined '(master|stack|combine|median|integration)[^/]*$', count: NCOMBINE, is_guess: true}
+- {kind: stack, header: {ZBITPIX BITPIX: '^-'}, path: &combined '(master|stack|combine|comb[ _-]?(bias|zero|dark|flat)|median|integration)[^/]*$', count: NCOMBINE, is_guess: true}
 - {kind: stack, header: {ZNAXIS3 NAXIS3: '^3$'}, path: *combined, count: NCOMBINE, is_guess: true}
 - {kind: stack, path: '/master[ _-]?(bias|offset|dark|flat|light)(?![^/]*[_-]0\d+\.)[^/]*$', count: NCOMBINE, is_guess: true}
 - {kind: stack, path: '/(bias|dark|flat)_(?P<count>\d+)_frames[^/]*$', count: count, is_guess: true}

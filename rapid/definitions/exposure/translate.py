@@ -148,6 +148,8 @@ def _translate_ordinary(
 
     if "n_stacked" in changes:  # a mode of their own keeps stacks out of the baselines of single exposures
         changes["readout_mode"] = f"stack,{info.readout_mode}".removesuffix(",")
+    elif conflict := info.header_conflicts.get("image_type"):
+        changes["assumption"] = conflict
     elif info.image_type is ImageType.UNKNOWN:
         changes["assumption"] = f"{_UNTYPED_ASSUMPTION} {_describe_type_remedy(header)}"
 

@@ -3,9 +3,11 @@
 The head compares each raw with its stored index (`rapid.head.admission`). Programs without a results store use `KeptRaws`.
 """
 
+import re
+
 from rapid.base.runtime.lru_cache import LruCache
 from rapid.definitions.camera.store import load_camera
-from rapid.definitions.exposure.detector_files import split_uri
+from rapid.definitions.exposure.detector_files import extract_file_name, split_uri
 from rapid.definitions.exposure.models import ExposureInfo
 from rapid.errors import NotFoundError, ProcessedCopyError, SharedBeginError, SmallerCopyError
 from rapid.outside.arrival.compressed_copies import uncompressed_uri
@@ -79,6 +81,13 @@ def _has_guessed_id(raw: RawHeader) -> bool:
 
 def _quarantine_collision(raw: RawVersion, kept_raw: RawVersion, info: ExposureInfo) -> RawQuarantined:
     """Quarantine one of two files that got the same guessed id and have the same start, so that the user is notified."""
+    # A camera with a frozen clock, and one with several CCDs, numbers its files.
+    names = [extract_file_name(version.uri) for version in (raw, kept_raw)]
+    numbers = [re.findall(r"\d+", name) for name in names]
+    if numbers[0] and numbers[0] == numbers[1] and len(names[0]) != len(names[1]):
+        reason = f"the exposure was saved twice, and {format_uri(kept_raw.uri)} is kept"
+        return make_quarantine(raw.uri, ProcessedCopyError(reason), raw.size_bytes)
+
     error = SharedBeginError(
         f"exposure {info.exposure_id} is also {format_uri(kept_raw.uri)}, which began in the same second and is kept: name "
         f"the header key with the sequence number, `headers: {{seq_num: KEY}}` in {info.camera}'s definition. If "

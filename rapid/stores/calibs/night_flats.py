@@ -53,7 +53,11 @@ def _name_flats(flats: Sequence[CalibRecord], day_obs: int) -> dict[str, str]:
     """Return the words for each flat, by its id."""
     words_by_night = {None: "the imported flat", day_obs: "the flat of that night"}
     nights = {flat.calib_id: _find_night(flat) for flat in flats}
-    return {calib_id: words_by_night.get(night, f"the flat of {night}") for calib_id, night in nights.items()}
+    names = {calib_id: words_by_night.get(night, f"the flat of {night}") for calib_id, night in nights.items()}
+
+    n_uses = Counter(names.values())
+    times = {flat.calib_id: f" ({flat.moment:%H:%M} UTC)" for flat in flats}
+    return {calib_id: name + times[calib_id] * (n_uses[name] > 1) for calib_id, name in names.items()}
 
 
 def _describe_applied(

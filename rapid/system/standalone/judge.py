@@ -224,7 +224,7 @@ class _CameraProcessor:
         for day_obs in days:
             summaries = self._results.summaries(self._camera.name, day_obs=day_obs, limit=None)
             for sentence in describe_night_flats(self._results, self._camera, summaries):
-                self._callbacks.on_note(sentence)
+                self._callbacks.on_detail(sentence)
 
     async def _process(self, exposures: Sequence[FileExposure]) -> None:
         async with self._pool.submit(self._plan.list_batches(exposures)) as tasks:

@@ -77,12 +77,15 @@ class ResultCallbacks:
         Called once for each exposure, whether it has a verdict or not.
     on_note
         Receives a message about a master calib that could not be built or applied.
+    on_detail
+        Receives a message about the bookkeeping, such as which flat was chosen.
     """
 
     on_verdict: Callable[[JudgedExposure], None]
     on_problem: Callable[[FileProblem], None]
     on_exposure_done: Callable[[], None]
     on_note: Callable[[str], None]
+    on_detail: Callable[[str], None] = lambda _note: None
 
 
 class CalibNotes:

@@ -54,7 +54,7 @@ def test_the_running_system_ends_with_the_calibs_of_judge(tmp_path, seed):
     if seed is not None:
         random.Random(seed).shuffle(groups)
 
-    judged = run_rapid("judge", "all", "--json", "--workers", "1", cwd=tmp_path)
+    judged = run_rapid("judge", "--verbose", "all", "--json", "--workers", "1", cwd=tmp_path)
     expected = {
         row["exposure_id"]: name_series(use["calib_id"] for use in row["calib_choices"] if use["is_applied"])
         for row in json.loads(judged.stdout)

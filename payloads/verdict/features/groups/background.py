@@ -10,6 +10,13 @@ from payloads.verdict.features.groups.record import Estimate, StoredRecord
 
 MAX_STARLIGHT_TO_SCATTER = 2.5
 """Maximum level of unresolved stars, relative to the scatter that they add. It grows with the width of the stars."""
+MIN_NEW_SPECKLES, MIN_SPECKLE_RATIO = 0.01, 3.0
+"""Fraction of the pixels, and factor, by which speckles must exceed those of another exposure to be a fault."""
+
+
+def find_speckle_limit(usual_fraction: float) -> float:
+    """Return the fraction of speckled pixels above which an exposure is spoiled. Warm pixels are in every exposure."""
+    return max(usual_fraction + MIN_NEW_SPECKLES, MIN_SPECKLE_RATIO * usual_fraction)
 
 
 class BackgroundStructure(StoredRecord):
@@ -32,6 +39,9 @@ class Background(StoredRecord):
     )
     crowding: float | None = Field(
         default=None, exclude_if=not_, description="The variance relative to that from pixel to pixel, if it is larger."
+    )
+    speckled_fraction: float = Field(
+        default=0.0, exclude_if=not_, description="Of the pixels that are bright on their own."
     )
     dark_level_e: float | None = Field(default=None, description="Level of a dark sky in this exposure time, if known.")
     moon_ratio: float | None = Field(default=None, description="Predicted level with the moon, relative to a dark sky.")

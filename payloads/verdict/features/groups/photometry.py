@@ -1,5 +1,6 @@
 """The features of the stars' flux."""
 
+import cmath
 from operator import not_
 
 from pydantic import Field
@@ -23,6 +24,27 @@ class FadedStars(StoredRecord):
     n_compared: int
 
 
+class Placement(StoredRecord):
+    """Where an exposure lies on an earlier one, by its matched stars. Lengths are fractions of the field's shorter side."""
+
+    origin: int = Field(description="The id of the exposure to which it refers; its own if its stars match no others.")
+    x: float = Field(default=0.0, description="Position of its centre.")
+    y: float = Field(default=0.0, description="Position of its centre.")
+    angle_rad: float = Field(default=0.0, description="Its rotation.")
+    is_other_field: bool = Field(
+        default=False,
+        exclude_if=not_,
+        description="Whether the origin has other stars than the earlier exposures with its target and coordinates.",
+    )
+
+    def place(self, offset: complex, rotation: complex) -> "Placement":
+        """Return the placement of an exposure that has an offset and a rotation relative to this one."""
+        turn = cmath.rect(1.0, self.angle_rad)
+        centre = complex(self.x, self.y) + turn * offset
+        values = {"x": centre.real, "y": centre.imag, "angle_rad": cmath.phase(turn * rotation)}
+        return self.model_copy(update={name: round(value, 3) for name, value in values.items()})
+
+
 class Photometry(StoredRecord):
     """The flux of the stars, corrected for the extinction of a clear sky."""
 
@@ -39,3 +61,4 @@ class Photometry(StoredRecord):
     )
     same_as_filter: str | None = Field(default=None, description="Another filter that gave exactly the same fluxes.")
     faded: FadedStars | None = Field(default=None, description="None without an earlier exposure of the field.")
+    placement: Placement | None = Field(default=None, exclude_if=not_, description="None with a catalogue.")

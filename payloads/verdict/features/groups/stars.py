@@ -111,6 +111,12 @@ class SourceFeatures(StoredRecord):
     ring_diameter_arcsec: float | None = None
     trail_fraction: float = Field(default=0.0, description="Fraction of the bright sources that are parallel trails.")
     trail_length_arcsec: float | None = None
+    n_untrailed: int = Field(default=0, exclude_if=not_, description="Number of round sources among the trails.")
+    brightest_px: tuple[tuple[int, int], ...] = Field(
+        default=(),
+        exclude_if=not_,
+        description="The pixels of the brightest stars, if they are as narrow as warm pixels.",
+    )
     double_fraction: float = Field(default=0.0, description="Fraction of the bright sources that appear twice.")
     double_distance_arcsec: float | None = None
     displaced_fraction: float = Field(

@@ -361,7 +361,7 @@ def test_files_without_a_date_are_calibrated_and_judged_in_the_order_of_their_na
         (row["grade"], row["calibs"]) for row in night.rows.values()
     ]
     assert {(row["begin"], row["begin_utc"], row["verdict"]["since"]) for row in rows} == {(None, None, None)}
-    note, _flats, _totals = process.stderr.decode().splitlines()
+    note, _totals = process.stderr.decode().splitlines()
     assert note.startswith("rapid: frame1.fits and 14 other exposures: The start time is missing")
 
 
@@ -385,7 +385,8 @@ def test_rapid_up_gives_files_without_a_date_the_same_verdicts(tmp_path):
             wait_until(lambda count=count: len({summary.exposure for summary in results.summaries(camera)}) == count)
         ((day_obs, _),) = results.nights(camera)
         verdicts = [verdict.model_dump(mode="json") for _, verdict in judge_stored_night(results, camera, day_obs)]
-    assert verdicts == [rows[path.name]["verdict"] for path in paths]
+    no_ids = {"placement": None}  # It names an exposure, and undated files have other ids in a watched folder.
+    assert [one | no_ids for one in verdicts] == [rows[path.name]["verdict"] | no_ids for path in paths]
 
 
 def test_a_rejected_master_is_explained_in_one_note_without_a_log_line(tmp_path):
@@ -406,4 +407,5 @@ def test_a_frame_without_a_type_and_without_stars_is_no_reject(tmp_path):
     write_raw(folder / "covered.fits", 3, **untyped)
     process = run_judge(folder, ".", "--rejects")
     assert (process.returncode, process.stdout) == (0, b"")
-    assert b"covered.fits is left out (Bad): It has no image type and no stars" in process.stderr
+    assert b"covered.fits is left out (Bad): No stars" in process.stderr
+    assert b"It has no image type and no stars" in process.stderr

@@ -77,7 +77,7 @@ def test_the_pixels_show_a_spectrum(camera, light):
     metrics = measure(camera, expose(light + hot_pixels(100))).metrics
     assert metrics["quality_mode"] == "spectrum"
     assert metrics["sky_level_e"] == pytest.approx(300, rel=0.1)
-    assert not {"n_streaks", "n_trails", "psf_fwhm_arcsec"} & set(metrics)
+    assert (metrics["n_psf_stars"], metrics["psf_fwhm_arcsec"]) == (0, None)
 
 
 @pytest.mark.parametrize(

@@ -39,7 +39,7 @@ def test_trails_and_rings_are_found_in_a_first_exposure(shapes, cause):
     assert judge_last([first]).main_cause == cause
 
 
-@pytest.mark.parametrize(("has_shown_stars", "cause"), [(False, "no_star_field"), (True, "tracking")])
+@pytest.mark.parametrize(("has_shown_stars", "cause"), [(False, None), (True, "tracking")])
 def test_lines_are_no_trails_in_a_camera_that_has_shown_only_spectra(has_shown_stars, cause):
     spectrum = make_features(20, fwhm=None, dimming=None).model_copy(update={"is_spectrum": True, "sources": None})
     lines = make_features(21, fwhm=None, dimming=None, sources=TRAIL_FEATURES | {"n_stars": 0})

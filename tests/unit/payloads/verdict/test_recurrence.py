@@ -66,7 +66,7 @@ def test_a_sporadic_fault_is_remembered_across_good_exposures():
 
 
 def test_a_lasting_fault_within_the_limits_needs_no_action():
-    verdicts = list(judge_records(make_night(*[{"noise": 37.0}] * 3)))[8:]
+    verdicts = list(judge_records(make_night(*[{"noise": 39.5}] * 3)))[8:]
     assert [(verdict.judgement, reported(verdict)) for verdict in verdicts] == [("good", ["excess_noise"])] * 3
     assert list_codes(verdicts) == ["if_noisy", "if_noisy", ""]
     assert [verdict.reason.endswith("no action while the exposures are Good.") for verdict in verdicts] == [0, 0, 1]

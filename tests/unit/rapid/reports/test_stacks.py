@@ -2,12 +2,14 @@
 
 import contextlib
 import json
+import math
 import shutil
 
 import pytest
 from typer.testing import CliRunner
 
 from payloads.night.stacks import plan_stacks
+from payloads.verdict.features.groups.photometry import Placement
 from payloads.verdict.grades import Judgement, LimitedQuantity
 from payloads.verdict.verdict import Cause, Verdict
 from rapid.cli import app
@@ -39,7 +41,7 @@ def data(tmp_path_factory):
 def keeper(data):
     with contextlib.closing(open_results(str(data / "results.sqlite"))) as results:
         exposure = graded_exposures(results, CAMERA, FIRST)[0]
-    return exposure.model_copy(update={"physical_filter": "r", "ra_deg": 0.01, "dec_deg": 30.0})
+    return exposure.model_copy(update={"physical_filter": "r", "ra_deg": 0.01, "dec_deg": 30.0, "placement": None})
 
 
 def test_only_a_reject_that_is_merely_fainter_adds_depth(data):
@@ -82,7 +84,7 @@ def test_the_list_of_rejects_says_which_have_worth(capfd):
         ({}, {"ra_deg": 359.99}, ["m13/r"], ""),
         ({}, {"ra_deg": None}, ["m13/r"], ""),
         ({}, {"readout_mode": "gain200"}, ["m13/r"], ""),
-        ({}, {"dec_deg": 30.1}, ["m13_field1/r", "m13_field2/r"], "different positions"),
+        ({}, {"dec_deg": 30.1}, ["m13_field1/r", "m13_field2/r"], "different fields"),
         ({}, {"readout_mode": "bin2x2"}, ["m13/r", "m13/r_bin2x2"], "binning"),
         ({}, {"physical_filter": "R"}, ["m13/r", "m13/R"], "filters may differ"),
         ({"physical_filter": "r'"}, {"physical_filter": "r*"}, ["m13/r_", "m13/r__"], "filters may differ"),
@@ -97,6 +99,37 @@ def test_what_is_merged_or_kept_apart_is_named(keeper, first, second, folders, n
     names = name_stacks(lights)
     assert list(names.values()) == folders
     assert [note in text for text in describe_stacks(plan, lights, names)] == [True] * bool(note)
+
+
+def place(keeper, *placements, **fields):
+    """Return copies of an exposure with their placements, numbered from 1."""
+    changes = ({"exposure_id": n, "placement": one, **fields} for n, one in enumerate(placements, start=1))
+    return [keeper.model_copy(update=change) for change in changes]
+
+
+def list_stacks(exposures):
+    return [[exposure.exposure_id for exposure in lights] for lights in plan_stacks(exposures).choose_lights().values()]
+
+
+@pytest.mark.parametrize("ra_deg", [0.01, None])
+def test_panels_with_the_same_coordinates_are_one_stack_each(keeper, ra_deg):
+    first, overlapping = Placement(origin=1), Placement(origin=1, x=0.8)
+    apart = Placement(origin=3, is_other_field=True)
+    exposures = place(keeper, *[first, overlapping, apart] * 2, ra_deg=ra_deg)
+    exposures[2] = exposures[2].model_copy(update={"grade": Judgement.USABLE, "cause": "wrong_field"})
+    assert list_stacks(exposures) == [[1, 4], [2, 5], [3, 6]]
+    assert list_stacks(exposures[:3]) == [[1], [2]]  # A single one is a pointing error.
+
+
+def test_a_spiral_of_overlapping_exposures_is_one_stack(keeper):
+    placements = (Placement(origin=1, x=0.05 * n * math.cos(n / 3), y=0.05 * n * math.sin(n / 3)) for n in range(20))
+    assert len(list_stacks(place(keeper, *placements))) == 1
+
+
+def test_an_exposure_with_stale_coordinates_stays_with_its_stars(keeper):
+    exposures = place(keeper, *[Placement(origin=1)] * 3)
+    exposures[0] = exposures[0].model_copy(update={"dec_deg": -10.0})
+    assert list_stacks(exposures) == [[1, 2, 3]]
 
 
 def test_a_drift_of_the_reported_position_does_not_split_a_small_field(data, monkeypatch):

@@ -39,7 +39,12 @@ def test_every_image_type_can_be_the_target_of_a_mapping():
     ],
 )  # fmt: skip
 def test_the_image_types_of_common_programs_are_recognised(small, spelling, image_type):
-    assert translate_header(small, {"IMAGETYP": spelling, "EXPTIME": 30.0}).image_type.value == image_type
+    assert translate_header(small, {"IMAGETYP": spelling, "EXPTIME": 0.5}).image_type.value == image_type
+
+
+@pytest.mark.parametrize("cards", [{"IMAGETYP": "BIAS"}, {"IMAGETYP": None, "FILTER": "Opaque"}])
+def test_a_long_bias_and_an_untyped_frame_behind_an_opaque_filter_are_darks(small, cards):
+    assert translate_header(small, cards | {"EXPTIME": 30.0}).image_type.value == "dark"
 
 
 def test_keys_of_other_observatories_are_known(small):
