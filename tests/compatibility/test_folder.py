@@ -53,6 +53,9 @@ CHANGED_BY_HINDSIGHT = {
 }
 """The night's first exposure of the sky had nothing to be compared with at the time. The table and the overrides now compare it."""
 
+CURRENT_COMMITS = {"3799aab7"}
+"""The releases that draw movies on demand, and whose job queue has today's format."""
+
 FIRST_LATER = DAY_OBS * 100_000 + 12
 VERDICT_WORDS = ("judgement", "reason", "advice")
 
@@ -104,6 +107,8 @@ def opened(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFact
         wait_until_ready(display)
         kept = json.loads((unpack(request.param) / "answers.json").read_text())
         kept.pop("/system", None)  # This route has been removed.
+        if request.param in CURRENT_COMMITS:
+            del kept[f"/api/nights/{DAY_OBS}/movie"]  # It was drawn on demand and not archived; tests draw no plots.
         yield Opened(request.param, system, display, kept, read_display(display))
 
 
@@ -123,11 +128,17 @@ def test_a_metric_without_values_keeps_its_columns_and_its_unit(opened):
 def test_the_system_continues_without_repeating_work(opened):
     before = opened.when_finished()
     assert len(before) == 28
-    opened.take(FIRST_LATER)
     with redis.Redis.from_url(opened.system.environment["RAPID_REDIS_URL"]) as job_queue:
-        # The rebuilt job queue counts from zero. A request that was faster than the head has jobs of its own.
+
+        def count_jobs() -> int:
+            return int(job_queue.hget("rapid:{TinyCam2}:counters", "finished"))
+
+        # A rebuilt job queue counts from zero. A request that was faster than the head has jobs of its own.
+        n_earlier = count_jobs() if opened.commit in CURRENT_COMMITS else 0
+        opened.take(FIRST_LATER)
         wait_until(
-            lambda: int(job_queue.hget("rapid:{TinyCam2}:counters", "finished")) == opened.count_finished(FIRST_LATER)
+            lambda: count_jobs() - n_earlier == opened.count_finished(FIRST_LATER),
+            lambda: f"{count_jobs()} jobs have finished, {n_earlier} of them earlier",
         )
         job_queue.flushall()
     # Without the job queue, only the results store shows what has been processed.

@@ -58,5 +58,5 @@ def test_the_status_says_that_it_has_not_read_the_last_hour(monkeypatch):
         raise TimeoutError
 
     monkeypatch.setattr(status_last_hour, "call_with_timeout", time_out)
-    recent = status_last_hour.read_recent_results(SimpleNamespace(), "LSSTCam", 2026112000001, QueueNews(None))
+    recent = status_last_hour.read_recent_results(SimpleNamespace(), "LSSTCam", 2026112000001, QueueNews(None), {})
     assert recent.last_hour == "not read within 10 s."
