@@ -40,9 +40,11 @@ def describe_night_flats(results: ResultsStore, camera: Camera, summaries: Itera
         flats = results.calibs(camera.name, kind="flat", detector=detector, physical_filter=key, state=None)
         if flats:
             subject = f"exposures in {key}{place}" if key else f"exposures{place}"
-            names = _name_flats(flats, day_obs)
-            applied = _describe_applied([result for result, _ in exposures], names, day_obs, subject=subject)
             explanation = _explain_newest(results, exposures, flats)
+            applied_ids = {result.provenance.calibs.get("flat") for result, _ in exposures}
+            mentioned = [flat for flat in flats if flat.calib_id in applied_ids or flat.calib_id in explanation]
+            names = _name_flats(mentioned, day_obs)
+            applied = _describe_applied([result for result, _ in exposures], names, day_obs, subject=subject)
             for calib_id, name in names.items():
                 explanation = explanation.replace(calib_id, name)
             sentences.append(f"{applied}{explanation}.")
@@ -50,7 +52,7 @@ def describe_night_flats(results: ResultsStore, camera: Camera, summaries: Itera
 
 
 def _name_flats(flats: Sequence[CalibRecord], day_obs: int) -> dict[str, str]:
-    """Return the words for each flat, by its id."""
+    """Return the words for each flat, by its id. Flats of one night are distinguished by their times."""
     words_by_night = {None: "the imported flat", day_obs: "the flat of that night"}
     nights = {flat.calib_id: _find_night(flat) for flat in flats}
     names = {calib_id: words_by_night.get(night, f"the flat of {night}") for calib_id, night in nights.items()}
