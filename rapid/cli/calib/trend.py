@@ -28,6 +28,10 @@ if TYPE_CHECKING:
     from payloads.trend.models import Alarm, SeriesHistory, SeriesSummary
     from payloads.trend.report import PeriodChanges
     from rapid.stores.trends.search import TrendSearch
+    from rapid.stores.trends.sky import DetectorChange
+
+N_COMPARED_NIGHTS = 2
+"""Number of the newest nights in which changes of single CCDs are sought in a metric of the sky, unless a start is given."""
 
 EXIT_ALARMS_OPEN = 3
 """Exit status of `--alarms` if an alarm is open."""
@@ -236,7 +240,7 @@ def trend(
     is_of_calibs = image_type != SKY_IMAGE_TYPE and trend_search.trends.keys(name, metric=metric)
     if is_of_calibs and detector_id is None and len(camera_definition.detectors) == 1:
         detector_id = camera_definition.detectors[0].id
-    if detector_id is not None:
+    if detector_id is not None and is_of_calibs:
         histories = trend_search.trends.history(
             name, metric, detector=detector_id, amp=amp, image_type=image_type, condition=condition, pipeline=pipeline,
             first_day=first_day, last_day=last_day,
@@ -245,11 +249,33 @@ def trend(
         raise ConfigurationError("--detector", "specify a detector, or use --map; the sky has --image-type science")
     else:
         try:
-            histories = sky_trends.history(name, metric, condition=condition, first_day=first_day, last_day=last_day)
+            selection: dict[str, Any] = {"condition": condition, "first_day": first_day, "last_day": last_day}
+            if detector_id is None:
+                histories = sky_trends.history(name, metric, **selection)
+            else:
+                histories = sky_trends.history_of_detector(name, metric, detector_id, **selection)
         except NoTrendError as error:
             problem = f"{name} has no trend of {metric!r}{' in these days' * bool(since or until)}"
             raise ConfigurationError("metric", f"{problem}; `rapid calib trend` lists them") from error
     _print_history(trend_search, camera_definition, histories, plot, plot_format, as_json=as_json, force=force)
+    if not (is_of_calibs or as_json):
+        days = sorted({day for history in histories for day in history.days})
+        first_compared = days[0] if since else days[-N_COMPARED_NIGHTS:][0]
+        changed = sky_trends.list_changes(name, metric, first_day=first_compared, last_day=days[-1])
+        shown = [one for one in changed if detector_id is None or one.detector_name == histories[0].detector_name]
+        print("\n".join(_format_detector_changes(shown, first_compared)))
+
+
+def _format_detector_changes(changes: "Sequence[DetectorChange]", first_day: int) -> list[str]:
+    if not changes:
+        return [f"No lasting change of a single CCD is seen since {first_day}."]
+    return [
+        f"CCDs with a lasting change since {first_day}, the clearest first:",
+        *(
+            f"  {one.detector_name}  from {one.before:.4g} to {one.after:.4g}, since exposure {one.exposure}"
+            for one in changes
+        ),
+    ]
 
 
 def _find_changes(search: "TrendSearch", camera: str, first_day: int | None, last_day: int) -> "PeriodChanges":

@@ -9,6 +9,7 @@ from pathlib import Path
 from rapid.cli.exposure_names import resolve_exposures
 from rapid.cli.night.settling import apply_hindsight
 from rapid.cli.options import read_exposure
+from rapid.cli.status.delays import describe_delays
 from rapid.cli.status.folder import describe_folder
 from rapid.cli.status.labels import label_detector_state
 from rapid.cli.status.verdict import StatusVerdict
@@ -105,6 +106,9 @@ def _describe_exposure(exposure_id: int, stores: Stores) -> Iterator[str]:
         delay_reasons += [finding.text for finding in read_findings(stores.job_queue) if finding.kind.stops_verdicts]
     for pipeline, detectors in statuses_by_pipeline.items():
         yield f"Exposure {exposure_id} (pipeline {pipeline}). CCDs: {_count_states(detectors)}"
+        if pipeline in summaries:
+            of_batch = [summary for summary in versions if (summary.run, summary.pipeline) == (PROMPT, pipeline)]
+            yield from describe_delays(of_batch, stores.results.results_of(summaries[pipeline]))
     if not statuses_by_pipeline:
         yield f"exposure {exposure_id} has no results, and is not in the job queue"
     yield from delay_reasons

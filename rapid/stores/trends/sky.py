@@ -1,13 +1,15 @@
-"""Trends of the sky's metrics over nights. They are read from the exposures' summaries, and raise no alarms."""
+"""Trends of the sky's metrics over nights. They are read from the summaries and the results, and raise no alarms."""
 
 from collections.abc import Callable
 from datetime import datetime
 from statistics import fmean
-from typing import Any
+from typing import Any, NamedTuple
 
+import numpy as np
 import sqlalchemy as sa
 
 from payloads.measured import as_finite_float
+from payloads.trend.detector_steps import find_detector_steps
 from payloads.trend.models import (
     FIRST_DAY,
     LAST_DAY,
@@ -42,8 +44,17 @@ def _match_sky(camera: str) -> sa.ColumnElement[bool]:
     )
 
 
+class DetectorChange(NamedTuple):
+    """A lasting change of a detector's values, with the first exposure that has it and the medians on both sides."""
+
+    detector_name: str
+    exposure: int
+    before: float
+    after: float
+
+
 class SkyTrendStore(SqlStore):
-    """Reads a metric of whole exposures of the sky, with a series for each filter."""
+    """Reads a metric of the exposures of the sky, or of their detectors, with a series for each filter."""
 
     def metrics(self, camera: str) -> list[SeriesSummary]:
         """Return the numbers of the newest exposures, with the range of all exposures of the sky."""
@@ -118,6 +129,62 @@ class SkyTrendStore(SqlStore):
             )
             for physical_filter, group in group_by(rows, lambda row: row.filter or "").items()
         ]
+
+    def history_of_detector(
+        self,
+        camera: str,
+        metric: str,
+        detector: int,
+        *,
+        condition: str | None = None,
+        first_day: int = FIRST_DAY,
+        last_day: int = LAST_DAY,
+    ) -> list[SeriesHistory]:
+        """Return one detector's values of a metric. Raises `NoTrendError` if it has none in these days."""
+        rows = self._read_detector_values(camera, metric, first_day, last_day, detector=detector)
+        if not (rows := [row for row in rows if not condition or row.filter == condition]):
+            raise NoTrendError("metric", metric, owner=camera)
+        return [
+            SeriesHistory(
+                key=_make_key(camera, metric, physical_filter),
+                unit=find_unit(metric),
+                detector=detector,
+                detector_name=group[0].detector_name,
+                exposures=[row.exposure for row in group],
+                days=[row.day_obs for row in group],
+                times=[row.begin and datetime.fromisoformat(row.begin) for row in group],
+                amps={"": [row.value for row in group]},
+            )
+            for physical_filter, group in group_by(rows, lambda row: row.filter or "").items()
+        ]
+
+    def list_changes(self, camera: str, metric: str, *, first_day: int, last_day: int) -> list[DetectorChange]:
+        """Return the detectors whose values of a metric have changed in some days, the clearest change first."""
+        rows = self._read_detector_values(camera, metric, first_day, last_day)
+        exposures = {exposure: index for index, exposure in enumerate(dict.fromkeys(row.exposure for row in rows))}
+        columns = {name: index for index, name in enumerate(dict.fromkeys(row.detector_name for row in rows))}
+        values = np.full((len(exposures), len(columns)), np.nan)
+        for row in rows:
+            values[exposures[row.exposure], columns[row.detector_name]] = row.value
+
+        names, ids = list(columns), list(exposures)
+        steps = find_detector_steps(values)
+        return [DetectorChange(names[step.column], ids[step.index], step.before, step.after) for step in steps]
+
+    def _read_detector_values(
+        self, camera: str, metric: str, first_day: int, last_day: int, **detector: int
+    ) -> list[sa.Row[Any]]:
+        columns, document = detector_result.c, detector_result.c.document
+        query = sa.select(
+            columns.exposure,
+            columns.day_obs,
+            document["detector_name"].as_string().label("detector_name"),
+            document["physical_filter"].as_string().label("filter"),
+            document["begin"].as_string().label("begin"),
+            document["metrics", metric].label("value"),
+        ).filter_by(camera=camera, run="prompt", image_type=SKY_IMAGE_TYPE, **detector)
+        query = query.where(columns.day_obs.between(first_day, last_day)).order_by(columns.day_obs, columns.exposure)
+        return [row for row in self._fetch(query) if as_finite_float(row.value) is not None]
 
     def _compute_statistic(self, camera: str, name: str, first_day: int, last_day: int) -> dict[int, float]:
         """Return a statistic that summaries lack, by exposure; nothing for any other name."""
