@@ -207,6 +207,12 @@ def rollout(
     compare_timeout: Annotated[
         float, typer.Option("--compare-timeout", min=1, help="Timeout for the exposures to compare [s].")
     ] = 900.0,
+    all_roles: Annotated[
+        bool, typer.Option("--all-roles", help="Then update every other group and role that has the same image.")
+    ] = False,
+    changes_values: Annotated[
+        bool, typer.Option("--changes-values", help="Other measurements are intended: compare only times and failures.")
+    ] = False,
     timeout: Timeout = 1800.0,
 ) -> None:
     """Update a worker group to a new image, with a canary and automatic rollback.
@@ -219,7 +225,15 @@ def rollout(
     the first pod becomes ready.
     """
     from rapid.coordination.health.reports import announce_rollout
-    from rapid.system.cluster.rollout import choose_canary, observe_exposures, recent_exposures, roll_out
+    from rapid.system.cluster.rollout import (
+        DEFAULT_METRICS,
+        choose_canary,
+        list_followers,
+        observe_exposures,
+        recent_exposures,
+        roll_out,
+        update_followers,
+    )
 
     if not image.strip() or any(character.isspace() for character in image):
         raise ConfigurationError("image", f"{image!r} is not the name of an image")
@@ -248,16 +262,22 @@ def rollout(
             detectors,
             n_exposures=exposures,
             timeout_s=compare_timeout,
+            metrics=() if changes_values else DEFAULT_METRICS,
             report=_print_progress,
         )
 
+    followers = list_followers(cluster, worker_group) if all_roles else []
     with contextlib.suppress(StoreError):  # The workers would only be named as differing from the head.
-        stores.job_queue.execute(announce_rollout, worker_group.name)
+        for one in (worker_group, *followers):
+            stores.job_queue.execute(announce_rollout, one.name)
     outcome = roll_out(cluster, worker_group, image, canary, observe_canary, timeout_s=timeout, report=_print_progress)
+    if outcome.is_done:
+        outcome = update_followers(cluster, worker_group, followers, image, timeout_s=timeout, report=_print_progress)
     if not outcome.is_done:
         print(f"{worker_group.name}: stays with {worker_group.image}: {outcome.reason}")
         raise typer.Exit(1)
-    print(f"{worker_group.name}: {worker_group.image} -> {image}")
+    for one in (worker_group, *followers):
+        print(f"{one.name}: {one.image} -> {image}")
 
 
 @cluster_app.command()

@@ -14,7 +14,7 @@ rules:
   - {apiGroups: [""], resources: [pods], verbs: [list, watch]}
   # Eviction respects the disruption budgets; deletion would not.
   - {apiGroups: [""], resources: [pods/eviction], verbs: [create]}
-  - {apiGroups: [apps], resources: [deployments], verbs: [list]}
+  - {apiGroups: [apps], resources: [deployments], verbs: [list, patch]}
   - {apiGroups: [apps], resources: [statefulsets], verbs: [list, patch]}
   - {apiGroups: [apps], resources: [statefulsets/scale], verbs: [patch]}
 {{- end }}

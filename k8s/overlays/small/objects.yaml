@@ -79,7 +79,7 @@ rules:
   verbs: [create]
 - apiGroups: [apps]
   resources: [deployments]
-  verbs: [list]
+  verbs: [list, patch]
 - apiGroups: [apps]
   resources: [statefulsets]
   verbs: [list, patch]

@@ -205,6 +205,21 @@ class Cluster:
             spec["template"] = template
         self._call(self._apps.patch_namespaced_stateful_set, name, body={"spec": spec}, field_manager=FIELD_MANAGER)
 
+    def set_image(self, group: Workload, image: str) -> None:
+        """Give all pods of a workload an image, in each container that has the workload's present one."""
+        if group.kind is WorkloadKind.STATEFUL_SET:
+            self.set_version(group.name, image=image, partition=0)
+            return
+        (found,) = self._call(self._apps.list_namespaced_deployment, field_selector=f"metadata.name={group.name}").items
+        pod, present = found.spec.template.spec, read_workload(found, group.kind).image
+        containers = {
+            key: [{"name": container.name, "image": image} for container in listed if container.image == present]
+            for key, listed in (("containers", pod.containers), ("initContainers", pod.init_containers))
+            if listed
+        }
+        body = {"spec": {"template": {"spec": containers}}}
+        self._call(self._apps.patch_namespaced_deployment, group.name, body=body, field_manager=FIELD_MANAGER)
+
     def evict(self, pod: Pod) -> None:
         """Evict a pod if its disruption budget allows it; the pod finishes its job first.
 

@@ -212,6 +212,42 @@ def roll_out(
     return RolloutResult(True, comparison)
 
 
+def list_followers(cluster: Cluster, first: Workload) -> list[Workload]:
+    """Return the other workloads that have the image of one, in the order in which they are updated.
+
+    The head comes last, because it enqueues what the others must then be able to run.
+    """
+    others = [group for group in cluster.groups() if group.image == first.image and group.name != first.name]
+    return sorted(others, key=lambda group: (group.component == "head", group.component != "worker"))
+
+
+def update_followers(
+    cluster: Cluster,
+    first: Workload,
+    followers: Sequence[Workload],
+    image: str,
+    *,
+    timeout_s: float,
+    report: ProgressCallback,
+) -> RolloutResult:
+    """Give further workloads the image that a first one has got. If one cannot start, all get their former image back."""
+    updated = [first]
+    try:
+        for group in followers:
+            report(f"{group.name} follows, with {pluralize(group.n_desired, 'pod')}")
+            updated.append(group)
+            cluster.set_image(group, image)
+            wait_until_settled(cluster, group.name, timeout_s=timeout_s, fail_on_startup_error=True)
+    except RapidError as error:
+        for group in reversed(updated):
+            report(f"{group.name}: back to {group.image}: {error.message}")
+            cluster.set_image(group, group.image)
+        for group in updated:
+            wait_until_settled(cluster, group.name, timeout_s=timeout_s)
+        return RolloutResult(False, reason=error.message)
+    return RolloutResult(True)
+
+
 def read_detector_samples(
     results: ResultsStore, camera: str, exposures: Collection[int], *, metrics: Sequence[str] = DEFAULT_METRICS
 ) -> list[DetectorSample]:

@@ -19,7 +19,15 @@ from rapid.system.cluster.api import Cluster, EvictionBlockedError, PodReplacedE
 from rapid.system.cluster.canary_comparison import CanaryComparison
 from rapid.system.cluster.elastic import ScalingPolicy
 from rapid.system.cluster.outdated_pods import replace_outdated_pods
-from rapid.system.cluster.rollout import choose_canary, drain, restart, roll_out, wait_until_settled
+from rapid.system.cluster.rollout import (
+    choose_canary,
+    drain,
+    list_followers,
+    restart,
+    roll_out,
+    update_followers,
+    wait_until_settled,
+)
 from rapid.system.cluster.upgrade import FORMATS, ROLES, stop_old_pods
 from rapid.system.elastic import run_elastic
 from tests.cluster.chart import needs_helm, render_chart
@@ -170,6 +178,8 @@ def test_each_role_allows_what_its_commands_ask_for_and_nothing_else(plane: Cont
     restart(operator, NAME, restarted_at="2026-11-21T00:00:00+00:00", timeout_s=TIMEOUT_S)
     drain(operator, operator.pods()[:1], timeout_s=TIMEOUT_S, report=lambda _: None)
     operator.scale(NAME, 3)
+    head = next(group for group in operator.groups() if group.component == "head")
+    operator.set_image(head, head.image)
     wait_until_settled(operator, NAME, timeout_s=TIMEOUT_S)
     assert list_requested(plane, OPERATOR) == list_allowed("rapid-operator")
 
@@ -338,6 +348,22 @@ def test_a_bad_version_is_rolled_back_and_never_gets_past_the_canary(
     assert {"worse": "12.0%", "never ready": "cannot start", "Redis down": "down"}[how] in result.reason
     assert {images.get(f"{NAME}-{n}", group.image) for images in node.images[seen:] for n in (0, 1)} == {group.image}
     assert {pod.image for pod in cluster.pods() if pod.group == NAME} == {group.image}
+
+
+@pytest.mark.parametrize("image", ["rapid:with-plugin", "rapid:broken"])
+def test_a_plugin_reaches_every_role_or_none(cluster: Cluster, node: HollowNode, image: str) -> None:
+    first = cluster.group(NAME)
+    followers = list_followers(cluster, first)
+    assert {"gather", "worker"} < {group.component for group in followers}
+    assert followers[-1].component == "head"
+
+    followers = [group for group in followers if group.component in {"gather", "head"}]
+    result = update_followers(cluster, first, followers, image, timeout_s=TIMEOUT_S, report=lambda _: None)
+    assert result.is_done is (image != "rapid:broken")
+    names = {group.name for group in followers}
+    assert {pod.image for pod in cluster.pods() if pod.group in names} == {image if result.is_done else first.image}
+
+    assert update_followers(cluster, first, followers, first.image, timeout_s=TIMEOUT_S, report=lambda _: None).is_done
 
 
 def test_a_failing_pod_reports_its_reason(cluster: Cluster, node: HollowNode) -> None:
