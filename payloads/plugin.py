@@ -253,7 +253,7 @@ class Frame:
     calib_conditions: CalibConditions | None = field(default=None, kw_only=True)
     """When a calib is built: how its exposures were taken."""
     inputs: "list[Callable[[], Frame]]" = field(default_factory=list)
-    """For a payload that combines exposures: functions that load the other frames, one at a time."""
+    """Functions that each load another frame: those that the pipeline ``needs``, or those that a build combines."""
     input_ids: tuple[int, ...] = field(default=(), kw_only=True)
     """The exposure ids of `inputs`, if they are known without loading them."""
     skipped_inputs: dict[int, str] = field(default_factory=dict, kw_only=True)

@@ -47,6 +47,7 @@ MARKER_DEFAULTS: dict[str, Any] = {
     "rate": math.inf,
     "seed": None,
     "settings": None,
+    "telemetry": None,
     "stall_s": 120.0,
     "strict": True,
 }
@@ -75,7 +76,7 @@ def pytest_configure(config: pytest.Config) -> None:
     config.add_cleanup(lambda: _configs.remove(config))
     config.addinivalue_line(
         "markers",
-        f"{MARKER}(plan, recording, camera, exposures, payload, after, config, workers, rate, seed, settings, "
+        f"{MARKER}(plan, recording, camera, exposures, payload, after, config, workers, rate, seed, settings, telemetry, "
         "stall_s, strict, archive): the night that fixture rapid_night plays through the real system",
     )
 
@@ -234,11 +235,14 @@ def play_night(folder: Path, monkeypatch: pytest.MonkeyPatch, **options: Any) ->
         pipeline = (
             _register_payload(definitions, monkeypatch, options, night) if options["payload"] is not None else None
         )
+        settings = dict(options["settings"] or {})
+        if options["telemetry"]:
+            settings["telemetry"] = _serve_telemetry(definitions, options["telemetry"], night, settings)
         replayed = replay_night(
             night,
             folder,
             rate=options["rate"],
-            options=SystemOptions(n_workers=options["workers"], settings=options["settings"]),
+            options=SystemOptions(n_workers=options["workers"], settings=settings or None),
             stall_s=options["stall_s"],
         )
     except RapidError as error:
@@ -249,6 +253,21 @@ def play_night(folder: Path, monkeypatch: pytest.MonkeyPatch, **options: Any) ->
         pytest.fail(f"{MARKER}: the system violated invariants\n{_describe_violations(night, replayed)}", pytrace=False)
     _pending_notes.extend(replayed.manifest.notes)
     return PlayedNight(replayed, failures, folder, pipeline, replayed.exposures)
+
+
+def _serve_telemetry(
+    definitions: Path, telemetry: bool | str | Path, night: "Recording", settings: Mapping[str, Any]
+) -> dict[str, Any]:
+    """Return the setting for a folder of telemetry. For True, write that of the simulated exposures first."""
+    from replay.playing.recorded_site import serve_folder
+    from replay.simulated.telemetry import format_line_protocol
+
+    folder = definitions / "telemetry" if isinstance(telemetry, bool) else Path(telemetry)
+    if telemetry is True:
+        folder.mkdir()
+        lines = (format_line_protocol(exposure) for exposure in night.exposures.values() if exposure.sees_sky)
+        (folder / "simulated.txt").write_text("".join(lines), encoding="utf-8")
+    return serve_folder(folder, settings.get("telemetry", {}))
 
 
 def _describe_violations(night: "Recording", replayed: "Recording") -> str:

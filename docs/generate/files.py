@@ -15,6 +15,7 @@ from payloads.lsst_pipeline.payload import LsstPipeline
 from rapid.alerts.receivers import Receiver
 from rapid.alerts.rules import AlertRule
 from rapid.coordination.control.models import ControlState
+from rapid.definitions.pipeline.declarations import ScheduledAnalysis
 from rapid.definitions.pipeline.models import Pipeline, Rule, ValueCondition
 from rapid.ingest.files import FileRule
 from rapid.outside.kafka.models import KafkaConfig
@@ -29,6 +30,7 @@ Model = type[BaseModel]
 MODELS_BY_HEADING: dict[str, tuple[Model, ...]] = {
     "Pipelines": (Pipeline,),
     "Rules for pipelines": (Rule, ValueCondition),
+    "Scheduled analyses": (ScheduledAnalysis,),
     "Settings of `lsst_pipeline`": (LsstPipeline.Config,),
     "Settings of `butler_pipeline`": (ButlerPipeline.Config,),
     "Alert rules": (AlertRule,),

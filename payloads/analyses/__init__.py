@@ -67,6 +67,9 @@ class Span(Protocol):
     def hexapods(self, first_s: float, last_s: float) -> "Mapping[str, HexapodSamples]":
         """Return the image displacements that the hexapods caused between two times."""
 
+    def during(self, exposure: MeasuredExposure) -> tuple[float, float]:
+        """Return the start and the end of an exposure in the seconds of the telemetry, whatever its header's time scale."""
+
     def exposures(self) -> Sequence[MeasuredExposure]:
         """Return the summaries of the exposures that started in the span, oldest first."""
 

@@ -25,7 +25,8 @@ from rapid.definitions.metrics import (
     metric_name_in_summary,
     split_metric_name,
 )
-from rapid.definitions.pipeline.models import NAME, Condition, ValueCondition, is_met
+from rapid.definitions.pipeline.declarations import NAME
+from rapid.definitions.pipeline.models import Condition, ValueCondition, is_met
 from rapid.definitions.telemetry import InfluxName, SampleFilter, SeriesStatistic
 from rapid.documents import FrozenModel
 from rapid.stores.alerts.models import MAX_READINGS, Severity

@@ -192,7 +192,7 @@ def _make_mixed_sensors_warning(rule: "AlertRule", settings: RoleSettings, begin
 
     The text is the end of a sentence whose subject is the rule. It is empty if there is nothing to report.
     """
-    from rapid.outside.telemetry.influx import open_telemetry
+    from rapid.outside.telemetry.reader import open_telemetry
 
     if rule.telemetry is None or not settings.telemetry:
         return ""
@@ -245,7 +245,7 @@ def try_on_nights(
     Example: rapid alerts try 20261120 --rules alerts.yaml
     """
     from rapid.alerts.past import try_rules
-    from rapid.outside.telemetry.influx import open_telemetry
+    from rapid.outside.telemetry.reader import open_telemetry
     from rapid.system.alerts import read_alerts
 
     with Stores(camera, data=data, alerts=rules) as stores:

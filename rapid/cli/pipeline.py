@@ -52,7 +52,12 @@ def pipeline(
         print(f"  {step['payload']} {step['version']}")
         for key, value in step["config"].items():
             print(f"      {key}: {json.dumps(value)}")
-    if definition.after is not None:  # It has further steps (the "afterburner") that run later, at low priority.
+    for is_later, title in ((False, "before the verdict"), (True, "after the verdict")):
+        if names := [entry.step for entry in definition.gather if entry.after_verdict is is_later]:
+            print(f"  focal-plane steps {title}: {', '.join(names)}")
+    if (
+        definition.afterburner and definition.after
+    ):  # It has further steps (the "afterburner") that run later, at low priority.
         payloads = ", ".join(step.payload for step in definition.afterburner)
         run_restriction = ", only in the run prompt" if definition.after_runs == "night" else ""
         print(f"  after the summary, as backlog{run_restriction}: {payloads} (rapid pipeline {definition.after.name})")

@@ -12,6 +12,7 @@ from rapid.stores.results.store import ResultsStore
 
 CONTENT_TYPES = {
     "ecsv": "text/plain; charset=utf-8",
+    "gz": "application/gzip",
     "jpg": "image/jpeg",
     "json": "application/json",
     "mp4": "video/mp4",

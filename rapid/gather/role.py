@@ -18,19 +18,16 @@ from rapid.base.runtime.tasks import cancel, run_unless_set, wait_for_first
 from rapid.coordination.health.findings import MIN_FAILING_S
 from rapid.coordination.health.self_check import MAX_FAILURE_GAP_S, SelfCheck
 from rapid.definitions.camera.store import load_camera
-from rapid.definitions.pipeline.code import name_focal_plane_stage
 from rapid.definitions.pipeline.models import base_pipeline_name
-from rapid.definitions.pipeline.store import default_pipeline_registry
 from rapid.errors import LeaseLostError, RapidError, Retry, StoreError
 from rapid.gather.afterburner import add_afterburner
 from rapid.gather.decide import is_waiting_for_raws
 from rapid.gather.early_results import decode_arriving_results
 from rapid.gather.metrics import GatherMetrics
-from rapid.gather.plugin_steps import PluginStep
 from rapid.gather.settling.background import BackgroundSettler
 from rapid.gather.settling.settler import Settler
-from rapid.gather.summary_maker import SummaryMaker, SummaryStep
-from rapid.gather.sweep import SWEEP_POINTS_PRODUCT, add_donut_pair, add_focus_sweep
+from rapid.gather.summary_maker import StageSteps, StepsByStage, SummaryMaker, SummaryStep
+from rapid.gather.sweep import SWEEP_POINTS_PRODUCT
 from rapid.gather.visit_pipeline import find_fit_time_limit_s
 from rapid.gather.wavefront import find_later_partners
 from rapid.job_queue.client import AsyncJobQueue
@@ -62,11 +59,11 @@ class Gatherer:
     ----------
     gatherer_id
         The name of this process in the job queue.
+    steps_of
+        The focal-plane steps of the pipelines. If one fails, the summary gets a note. Only a transient `RapidError` of
+        our own makes the whole gather fail, which is then retried.
     steps
-        Functions that add data to a summary, in order. If one fails, the summary gets a note. Only a transient
-        `RapidError` makes the whole gather fail, which is then retried.
-    pairing_steps
-        The steps that need both halves of a donut pair. They run first, and again if the other half was stored meanwhile.
+        Further functions that get every summary before its verdict.
     on_stop
         Called at shutdown, before waiting for the running gather jobs.
     on_summary
@@ -86,8 +83,8 @@ class Gatherer:
         results: ResultsStore,
         products: ProductsStore,
         *,
-        steps: tuple[SummaryStep, ...] = (add_focus_sweep,),
-        pairing_steps: tuple[SummaryStep, ...] = (add_donut_pair,),
+        steps_of: StepsByStage = lambda _: StageSteps(),
+        steps: tuple[SummaryStep, ...] = (),
         on_stop: Callable[[], None] = lambda: None,
         on_summary: Callable[[ExposureSummary], None] = lambda _: None,
         metrics: GatherMetrics | None = None,
@@ -105,7 +102,7 @@ class Gatherer:
             results,
             products,
             steps=steps,
-            pairing_steps=pairing_steps,
+            steps_of=steps_of,
             requirements=requirements,
             draws_mosaics=draws_mosaics,
         )
@@ -114,11 +111,12 @@ class Gatherer:
         self._lease_ms = lease_ms
         self._requirements = requirements
         self._self_check = self_check or SelfCheck()
-        names = default_pipeline_registry().names
-        self._self_check.code = {name_focal_plane_stage(name): self._summary_maker.code for name in names}
         self._errors = StageProgress(Stage.SUMMARIES, silence_s=MAX_FAILURE_GAP_S)
         self._has_made_summary = False
-        self._plugin_time_s = sum(step.time_limit_s for step in steps if isinstance(step, PluginStep))
+        self._steps_of = steps_of
+        self._following: set[asyncio.Task[None]] = set()
+        """The gather jobs whose steps follow the verdict. They take turns, and leave all places to the verdicts."""
+        self._following_lock = asyncio.Lock()
 
     async def run(self, stop: asyncio.Event) -> None:
         """Gather until ``stop`` is set, then finish the current gathers."""
@@ -146,13 +144,20 @@ class Gatherer:
                 gather_job = await run_unless_set(stop, self._self_check.changed, work=claim)
                 if gather_job is not None:
                     task = asyncio.create_task(self._run_gather_job(gather_job))
-                    running.add(task)
-                    task.add_done_callback(running.discard)
+                    tasks = self._following if self._has_steps_after_verdict(gather_job) else running
+                    tasks.add(task)
+                    task.add_done_callback(tasks.discard)
+        for task in self._following:
+            task.cancel()  # Another gather takes over its lease.
         if running:
             self._on_stop()
             await asyncio.gather(*running)
         await asyncio.wait([settling], timeout=SETTLING_STOP_TIMEOUT_S)
         log.info("gather stopped")
+
+    def _has_steps_after_verdict(self, gather_job: GatherJob) -> bool:
+        stage = gather_job.batch.pipeline
+        return base_pipeline_name(stage) is not None and bool(self._steps_of(stage).steps)
 
     async def read_ahead(self, camera: str) -> None:
         """Decode a camera's results while they arrive, until cancelled. This shortens the gathers of a focal plane."""
@@ -221,7 +226,10 @@ class Gatherer:
     def _find_allowed_s(self, gather_job: GatherJob) -> float:
         """Return the time that a gather job may take before it counts as waiting."""
         allowed_s = USUAL_SUMMARY_S if self._has_made_summary else FIRST_SUMMARY_S
-        return allowed_s + self._plugin_time_s + find_fit_time_limit_s(gather_job.batch.pipeline)
+        steps_s = sum(getattr(step, "time_limit_s", 0.0) for step in self._steps_of(gather_job.batch.pipeline).steps)
+        if self._has_steps_after_verdict(gather_job):
+            return (allowed_s + steps_s) * max(len(self._following), 1) + FIRST_SUMMARY_S
+        return allowed_s + steps_s + find_fit_time_limit_s(gather_job.batch.pipeline)
 
     async def _add_mosaics(self, summary: ExposureSummary, batch: BatchKey) -> None:
         """Draw and announce the mosaics of a published summary. After a failure, the plot process tries again."""
@@ -255,9 +263,14 @@ class Gatherer:
             summary = self._results.latest_summary(
                 gather_job.camera, key.exposure_id, pipeline=base_pipeline, run=key.run
             )
-            return None if summary is None else add_afterburner(summary, self._results, self._products)
+            if summary is None:
+                return None
+            added = add_afterburner(summary, self._results, self._products)
+            return self._summary_maker.run_steps_after_verdict(added or summary) or added
 
-        summary = await asyncio.to_thread(add)
+        has_steps = self._has_steps_after_verdict(gather_job)
+        async with self._following_lock if has_steps else contextlib.nullcontext():
+            summary = await asyncio.to_thread(add)
         # The first event names the afterburner's batch; the second names the summary's own, so that readers refresh it.
         data = {
             "is_complete": len(gather_job.finished) == len(gather_job.expected),
@@ -265,7 +278,10 @@ class Gatherer:
         }
         await self._job_queue.complete_gather(gather_job, {**data, "n_expected": len(gather_job.expected)})
         if summary is not None:
-            change_data = {"version": summary.version, "products": {}, "n_afterburned": summary.n_afterburned}
+            if has_steps:
+                self._on_summary(summary)  # The steps may have added values that have maps.
+            products = summary.products if has_steps else {}
+            change_data = {"version": summary.version, "products": products, "n_afterburned": summary.n_afterburned}
             key = gather_job.batch.model_copy(update={"pipeline": base_pipeline})
             await self._job_queue.publish(EventKind.PRODUCTS_ADDED, batch=key, data=change_data)
         log.info("afterburner ready", batch=gather_job.batch.id, **data)

@@ -4,6 +4,7 @@ import socket
 import threading
 import time
 from collections.abc import Callable, Iterable
+from dataclasses import dataclass, field
 from pathlib import Path
 
 import structlog
@@ -14,23 +15,23 @@ from payloads.focal_plane.field import field_metrics
 from payloads.focal_plane.sky_angles import moon_metrics, sky_brightness
 from payloads.measured import FAILURE_PREFIX
 from rapid.base.runtime.clock import utc_now
-from rapid.base.runtime.plugins import GATHER_STEPS, list_entry_points
+from rapid.base.runtime.mappings import drop_keys
 from rapid.definitions.camera.readout_modes import camera_in_mode
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.exposure.models import ImageType
 from rapid.definitions.pipeline.code import Code, name_focal_plane_stage
+from rapid.definitions.pipeline.models import AFTERBURNER_SUFFIX
 from rapid.errors import RapidError, Retry
-from rapid.gather.additions import copy_products
+from rapid.gather.additions import add_to_published, copy_products
 from rapid.gather.afterburner import add_afterburner
 from rapid.gather.decide import summarise
 from rapid.gather.kept_results import find_unchanged, keep_marks, keep_results
 from rapid.gather.mosaics import add_mosaics, add_pending_mosaics, is_slow_to_draw
-from rapid.gather.plugin_steps import describe_steps
 from rapid.gather.verdict import add_verdict
 from rapid.job_queue.models import PROMPT, GatherJob
 from rapid.stores.products.naming import summary_key
 from rapid.stores.products.store import ProductsStore
-from rapid.stores.results.afterburner import without_afterburner
+from rapid.stores.results.afterburner import without_afterburner, without_step_metrics
 from rapid.stores.results.due_jobs import DueJobStore
 from rapid.stores.results.models import DetectorResult, ExposureSummary
 from rapid.stores.results.provenance import describe_mixture, summarise_provenance
@@ -43,6 +44,21 @@ log = structlog.get_logger()
 SummaryStep = Callable[[ExposureSummary, ResultsStore, ProductsStore], None]
 """A function that adds data to a summary in place. The steps of plugins run after the mosaic is drawn."""
 
+
+@dataclass(frozen=True)
+class StageSteps:
+    """The focal-plane steps that a pipeline has before its verdict, or after it, with the code of those of other packages.
+
+    A step with the attribute ``combines_pairs`` runs again if the other half of a donut pair was stored meanwhile.
+    """
+
+    steps: tuple[SummaryStep, ...] = ()
+    code: Code = field(default_factory=Code)
+
+
+StepsByStage = Callable[[str], StageSteps]
+"""Returns the steps for the name of a pipeline, or for that of its afterburner those that follow the verdict."""
+
 MAX_LATER_NEIGHBOURS = 4
 """Maximum number of later exposures of a pair that are expected to be gathered together with an exposure."""
 MAX_NEARBY_SUMMARIES = 40
@@ -54,7 +70,7 @@ class SummaryMaker:
 
     Parameters
     ----------
-    steps, pairing_steps, requirements
+    steps, steps_of, requirements
         As for `Gatherer`.
     defers_verdicts
         Whether the measured exposures of the sky get only their features, because the caller judges them with hindsight.
@@ -70,9 +86,9 @@ class SummaryMaker:
         results: ResultsStore,
         products: ProductsStore,
         *,
-        steps: tuple[SummaryStep, ...],
         requirements: Path | None,
-        pairing_steps: tuple[SummaryStep, ...] = (),
+        steps: tuple[SummaryStep, ...] = (),
+        steps_of: StepsByStage = lambda _: StageSteps(),
         draws_mosaics: bool = True,
         defers_verdicts: bool = False,
     ) -> None:
@@ -80,9 +96,7 @@ class SummaryMaker:
         self.recent_results = RecentResults(results.engine)
         self._due = DueJobStore(results.engine)
         self._products = RecordingStore(products, results.engine)
-        self._steps = steps
-        self.code = describe_steps(steps)
-        self._pairing_steps = pairing_steps
+        self._steps, self._steps_of = steps, steps_of
         self._requirements = requirements
         self._draws_mosaics = draws_mosaics
         self._defers_verdicts = defers_verdicts
@@ -108,7 +122,9 @@ class SummaryMaker:
             gather_job = keep_results(gather_job, stored_results)
 
         detector_results = [result for result in stored_results if result.detector in gather_job.finished]
-        metrics = {result.detector: without_afterburner(result).metrics for result in detector_results}
+        metrics = {
+            result.detector: without_step_metrics(without_afterburner(result)).metrics for result in detector_results
+        }
         summary = summarise(gather_job.model_copy(update={"results": metrics}), run=gather_job.batch.run)
         if earlier and (unchanged := find_unchanged(summary, detector_results, earlier)):
             return self._repeat(unchanged, summary)
@@ -136,18 +152,17 @@ class SummaryMaker:
         self, summary: ExposureSummary, detector_results: list[DetectorResult], *, start_s: float
     ) -> ExposureSummary:
         """Add the pictures, the fits and the verdict to a new summary, and store it."""
-        neighbours = self._list_neighbours(summary)
+        neighbours, stage = self._list_neighbours(summary), self._steps_of(summary.pipeline)
 
         _note_failed_steps(summary, detector_results)
-        self._add_mosaics(summary, detector_results)
+        self._add_mosaics(summary, detector_results, may_be_read=bool(stage.code.steps))
         self._add_field_metrics(summary, detector_results)
-        self._run_steps(self._pairing_steps, summary)
-        self._run_steps(self._steps, summary)
+        self._run_steps((*stage.steps, *self._steps), summary)
         is_deferred = self._defers_verdicts and summary.n_finished > 0
         add_verdict(
             summary, self.recent_results, detector_results, requirements=self._requirements, is_deferred=is_deferred
         )
-        _add_provenance(summary, detector_results, self.code, start_s=start_s)
+        _add_provenance(summary, detector_results, stage.code, start_s=start_s)
 
         # Store the database row first. The results store refuses it if another gather has taken over the lease, and the
         # exception then keeps this process from writing the JSON document too.
@@ -156,10 +171,12 @@ class SummaryMaker:
         self._write_document(summary)
         return self._take_up_afterburners(summary, detector_results)
 
-    def _add_mosaics(self, summary: ExposureSummary, detector_results: list[DetectorResult]) -> None:
+    def _add_mosaics(
+        self, summary: ExposureSummary, detector_results: list[DetectorResult], *, may_be_read: bool
+    ) -> None:
         if summary.is_build or not self._draws_mosaics:
             return
-        if is_slow_to_draw(summary) and not list_entry_points(GATHER_STEPS):
+        if is_slow_to_draw(summary) and not may_be_read:
             summary.timings["mosaic_s"] = 0.0  # This marks them as pending.
             return
         with self._drawing_lock:  # one at a time, because the images of a whole focal plane are large
@@ -172,7 +189,8 @@ class SummaryMaker:
         until the night is settled.
         """
         if self._list_neighbours(summary) - known:
-            self._run_steps(self._pairing_steps, summary)
+            steps = self._steps_of(summary.pipeline).steps
+            self._run_steps((step for step in steps if getattr(step, "combines_pairs", False)), summary)
             self._results.put_summary(summary)
 
     def _write_document(self, summary: ExposureSummary) -> None:
@@ -186,6 +204,27 @@ class SummaryMaker:
         if summary.version > 1 or any(result.provenance.afterburner for result in detector_results):
             return add_afterburner(summary, self.recent_results, self._products) or summary
         return summary
+
+    def run_steps_after_verdict(self, summary: ExposureSummary) -> ExposureSummary | None:
+        """Add the output of the later steps to a stored summary, and return it; None if there are no such steps."""
+        name = summary.pipeline + AFTERBURNER_SUFFIX
+        stage = self._steps_of(name)
+        if not stage.steps:
+            return None
+
+        draft = summary.model_copy(deep=True)
+        draft.metrics = drop_keys(draft.metrics, {f"{_name_step(step)}_note" for step in stage.steps})
+        self._run_steps(stage.steps, draft)
+        additions = {
+            part: {
+                key: value
+                for key, value in getattr(draft, part).items()
+                if (key, value) not in getattr(summary, part).items()
+            }
+            for part in ("metrics", "products", "timings")
+        }
+        code, removed = {name_focal_plane_stage(name): [stage.code]}, summary.metrics.keys() - draft.metrics.keys()
+        return add_to_published(summary, self._results, self._products, **additions, code=code, removed=removed)
 
     def draw_pending_mosaics(self, summary: ExposureSummary) -> dict[str, str]:
         """Draw and store the mosaics that a summary did not wait for, and return their keys by kind."""
@@ -212,7 +251,7 @@ class SummaryMaker:
             self._run_step(step, summary)
 
     def _run_step(self, step: SummaryStep, summary: ExposureSummary) -> None:
-        name = getattr(step, "__name__", type(step).__name__)
+        name = _name_step(step)
         start = time.perf_counter()
         try:
             step(summary, self._results, self._products)
@@ -232,6 +271,10 @@ class SummaryMaker:
         summary.metrics |= field_metrics(camera, {result.detector: result.metrics for result in detector_results})
         summary.metrics |= moon_metrics(summary.info, camera)
         summary.metrics |= sky_brightness(summary.metrics, summary.info, pixel_scale_arcsec=camera.pixel_scale_arcsec)
+
+
+def _name_step(step: SummaryStep) -> str:
+    return str(getattr(step, "__name__", type(step).__name__))
 
 
 def _note_failed_steps(summary: ExposureSummary, detector_results: Iterable[DetectorResult]) -> None:

@@ -104,7 +104,6 @@ class WavefrontStep:
     """
 
     def __init__(self, *, budget_s: float = 120.0, n_pairs: int = 3, process: WarmProcess | None = None) -> None:
-        self.__name__ = "joint_wavefront"
         self._budget_s = budget_s
         self._n_pairs = n_pairs
         self._request = process.request if process else partial(request_once, FIT_MODULE)

@@ -3,6 +3,7 @@
 from dataclasses import dataclass
 from typing import Any
 
+from rapid.base.runtime.mappings import drop_keys
 from rapid.coordination.requests.models import PROMPT
 from rapid.definitions.exposure.models import ExposureInfo
 from rapid.definitions.pipeline.models import Pipeline
@@ -12,6 +13,7 @@ from rapid.head.batch_tracker import StoredBatch
 from rapid.head.decide import ProcessingChoice
 from rapid.head.exposures import ArrivingExposure
 from rapid.job_queue.models import BatchKey, BatchSpec
+from rapid.stores.results.models import SET_ASIDE_KEY
 from rapid.stores.results.raw_changes import REVISION_KEY, RawChanges
 
 
@@ -63,6 +65,8 @@ class ExposureToPost:
         if self.changes.revision:  # The batch begins again, and needs the raws whose headers are no longer kept too.
             raws = {key[0]: uri for key, uri in exposure.uris.items() if key[0] in plan.expected and not key[1]} | raws
             control[REVISION_KEY] = self.changes.revision
+        if set_aside := sorted(plan.excluded.keys() & stored.results.keys()):
+            finished, control[SET_ASIDE_KEY] = drop_keys(finished, set_aside), set_aside
 
         return make_batch_spec(
             self.make_key(plan),

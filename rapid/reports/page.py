@@ -1,7 +1,7 @@
 """The report of a night as one HTML file that loads nothing else: it can be mailed and archived."""
 
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
 
@@ -19,10 +19,12 @@ from payloads.night.contact_sheet import (
 from payloads.night.wording import bind_units, format_day, format_duration, format_fwhm, format_minutes, format_percent
 from payloads.verdict.verdict import Judgement
 from rapid.base.text.people import name_person
+from rapid.reports.analyses import AnalysisFiles, read_analysis_files
 from rapid.reports.handover import Handover
 from rapid.reports.report_models import NightReport
 from rapid.stores.exclusions.groups import group_exclusions, name_group
 from rapid.stores.nightlog.models import group_notes
+from rapid.stores.products.store import ProductsStore
 
 MISSING_VALUE = "–"
 
@@ -32,10 +34,18 @@ TIMELINE_QUANTITIES = frozenset({"psf_fwhm_arcsec_median", "transparency_median"
 
 @dataclass(frozen=True)
 class IllustratedReport:
-    """A report with its thumbnails: ``data:`` URLs by exposure id, from `rapid.reports.thumbnails`."""
+    """A report with its thumbnails, which are ``data:`` URLs by exposure id, and with the files of its analyses."""
 
     report: NightReport
     pictures: Mapping[int, str]
+    analysis_files: Mapping[str, AnalysisFiles] = field(default_factory=dict)
+
+    @classmethod
+    def read(cls, report: NightReport, products: ProductsStore) -> "IllustratedReport":
+        """Return a report with the files that can be read."""
+        from rapid.reports.thumbnails import make_thumbnails  # Most pages need no OpenCV.
+
+        return cls(report, make_thumbnails(report, products), read_analysis_files(report.analyses, products))
 
 
 def _format_number(value: float | None, decimals: int = 2) -> str:
@@ -122,6 +132,7 @@ def _lay_out(night: IllustratedReport, *, link_to: str, with_handover: bool) -> 
     return {
         "report": report,
         "pictures": night.pictures,
+        "analysis_files": night.analysis_files,
         "timeline": axis and draw_timeline(report, axis),
         "charts": [chart for series in other_series if axis and (chart := draw_series(series, report, axis))],
         "shown_rejects": sample_rejects(report, MAX_PICTURES if night.pictures else MAX_LISTED),

@@ -23,6 +23,7 @@ from rapid.definitions.exposure.times import as_utc, day_obs_at
 from rapid.documents import from_attributes
 from rapid.errors import ConfigurationError
 from rapid.judging.hindsight import Hindsight
+from rapid.reports.analyses import list_reported_analyses
 from rapid.reports.corrections import observer_verdicts
 from rapid.reports.handover import read_handover
 from rapid.reports.report_models import FailureCount, MissingReport, NightReport, Regraded
@@ -129,6 +130,7 @@ def night_report(
         comments=select_entries_in_force(comments),
         flags=collect_flags(comments),
         kept={summary.exposure: summary.kept_note for summary in night.exposures if summary.kept_note},
+        analyses=list_reported_analyses(results, camera.name, day_obs) if run == "prompt" else [],
     )
 
 

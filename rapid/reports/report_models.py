@@ -15,6 +15,7 @@ from rapid.reports.corrections import ObserverVerdict
 from rapid.reports.handover import Handover
 from rapid.stores.alerts.models import Alert, Severity
 from rapid.stores.nightlog.models import Flag, LogEntry
+from rapid.stores.results.scheduled_analyses import AnalysisRun
 
 MAX_MAIN_PERIODS = 8
 MIN_EXPOSURES_OF_PERIOD = 3
@@ -92,6 +93,7 @@ class NightReport(NightDigest):
     comments: list[LogEntry]
     flags: dict[int, Flag]
     kept: dict[int, str] = Field(default_factory=dict, description="Why exposures keep earlier results, by their ids.")
+    analyses: list[AnalysisRun] = Field(default_factory=list, description="The last run of each scheduled analysis.")
 
     @property
     def title(self) -> str:

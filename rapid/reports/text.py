@@ -39,6 +39,7 @@ def describe_report(report: "NightReport") -> str:
         _describe_losses(report),
         _describe_periods(report),
         "\n".join(_describe_regraded(report)),
+        "\n".join(one_line(f"{run.name}: {run.text or f'it has failed: {run.error}'}") for run in report.analyses),
     ]
     return "\n\n".join(filter(None, sections))
 

@@ -5,8 +5,9 @@ from collections.abc import Callable
 from functools import cache
 
 from payloads.verdict.requirements import load_requirements
-from rapid.base.runtime.plugins import GATHER_STEPS, list_entry_points
 from rapid.definitions.camera.models import Camera
+from rapid.definitions.pipeline.code import make_settings_checksum
+from rapid.definitions.pipeline.step_registry import list_site_steps
 from rapid.definitions.pipeline.store import default_pipeline_registry
 from rapid.errors import ConfigurationError
 from rapid.system.settings import RoleSettings
@@ -18,8 +19,13 @@ def follow_definitions(settings: RoleSettings, camera: Camera, *, with_payloads:
 
     @cache
     def describe_fixed() -> dict[str, str]:
-        definitions = describe_definitions(camera, default_pipeline_registry().pipelines, with_payloads=with_payloads)
-        return definitions | {"gather steps": " ".join(list_entry_points(GATHER_STEPS))}
+        registry = default_pipeline_registry()
+        definitions = describe_definitions(camera, registry.pipelines, with_payloads=with_payloads)
+        lists = [pipeline.model_dump(mode="json", include={"name", "gather"}) for pipeline in registry.pipelines]
+        return definitions | {
+            "gather steps": " ".join(list_site_steps()),
+            "lists of gather steps": make_settings_checksum(lists),
+        }
 
     def describe() -> dict[str, str]:
         live = {}

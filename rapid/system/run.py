@@ -313,29 +313,21 @@ async def run_gather(settings: RoleSettings, stop: asyncio.Event | None = None) 
 async def _run_gather(settings: RoleSettings, stop: asyncio.Event, role: StartingRole) -> None:
     from rapid.gather.plot_queue import PlotQueue
     from rapid.gather.role import Gatherer
-    from rapid.gather.seeing_monitor import SeeingMonitor
-    from rapid.gather.steps import list_pairing_steps, list_summary_steps
-    from rapid.gather.visit_pipeline import VisitPipelineStep
-    from rapid.gather.warm_process import WarmProcess
-    from rapid.gather.wavefront import FIT_MODULE, WavefrontStep, expects_wavefronts
+    from rapid.gather.steps import FocalPlaneSteps
     from rapid.stores.products.store import open_products
     from rapid.stores.trends.follow import TrendFollower
     from rapid.system.definitions import follow_definitions
     from rapid.system.role_settings import are_all_plots_read
+    from rapid.system.step_site import make_step_site
 
     job_queue, results = role.job_queue, await open_results_with_retries(settings, stop)
     products = await open_with_retries(lambda: asyncio.to_thread(open_products, settings.products), stop)
     ready = asyncio.Event()
     camera = load_and_register_camera(settings.camera)
     trends = TrendFollower(results.engine, camera.name, interval_s=settings.trend_interval_s)
-    fit_process = WarmProcess(FIT_MODULE)
-    wavefront = WavefrontStep(
-        budget_s=settings.wavefront_budget_s, n_pairs=settings.wavefront_pairs, process=fit_process
-    )
-    visits = VisitPipelineStep(settings.products, memory_mb=settings.visit_memory_mb)
-    monitor = SeeingMonitor(settings.seeing_monitor)
-    monitor.start()
-    steps = list_summary_steps(monitor=monitor, thresholds=check_thresholds(settings), visits=visits)
+    site = make_step_site(settings, results=settings.results, products=settings.products, camera=camera.name)
+    steps = FocalPlaneSteps(default_pipeline_registry(), site)
+    role.monitor.self_check.code = steps.code
     probes = make_results_probe(results), make_location_probe(Store.PRODUCTS, settings.products, writes=True)
     await open_with_retries(job_queue.wait_until_usable, stop)
     plot_queue = PlotQueue(
@@ -352,9 +344,9 @@ async def _run_gather(settings: RoleSettings, stop: asyncio.Event, role: Startin
         job_queue,
         results,
         products,
-        steps=(*steps, trends),
-        pairing_steps=list_pairing_steps(wavefront),
-        on_stop=wavefront.stop,
+        steps_of=steps,
+        steps=(trends,),
+        on_stop=steps.interrupt,
         on_summary=plot_queue.enqueue,
         lease_ms=settings.gather_lease_ms,
         draws_mosaics=settings.draw_mosaics,
@@ -363,8 +355,6 @@ async def _run_gather(settings: RoleSettings, stop: asyncio.Event, role: Startin
     )
     ready.set()
     # Preload in a thread, after reporting ready: the first summary is usually minutes away, so the start need not wait.
-    if expects_wavefronts(camera.name):
-        fit_process.start()
     preload_task = asyncio.create_task(asyncio.to_thread(_preload_summary_libraries, camera.name))
     missing_plots_task = asyncio.create_task(plot_queue.enqueue_missing(results, camera.name))
     plot_task = asyncio.create_task(plot_queue.run(stop) if settings.draw_plots else stop.wait())
@@ -379,9 +369,7 @@ async def _run_gather(settings: RoleSettings, stop: asyncio.Event, role: Startin
         async with background_tasks(*side_work):
             await gatherer.run(stop)
     finally:
-        monitor.stop()
-        await visits.close()
-        await fit_process.close()
+        await steps.close()
         missing_plots_task.cancel()
         plot_task.cancel()
         if not stop.is_set():

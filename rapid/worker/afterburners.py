@@ -2,12 +2,15 @@
 
 from collections.abc import Mapping
 from dataclasses import dataclass
+from functools import partial
 from typing import Any
 
 from payloads.plugin import Frame
 from rapid.base.runtime.mappings import drop_keys
+from rapid.coordination.inputs.needed import Neighbourhood, identify_results
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.pipeline.models import Pipeline, base_pipeline_name
+from rapid.definitions.pipeline.store import default_pipeline_registry
 from rapid.errors import PayloadRetryError
 from rapid.job_queue.models import PROMPT, Job
 from rapid.stores.calibs.store import CalibStore, PinnedCalibs
@@ -15,6 +18,7 @@ from rapid.stores.exclusions.decide import split_excluded_amps
 from rapid.stores.results.models import DetectorResult
 from rapid.stores.results.store import ResultsStore
 from rapid.worker.messages import ChildReply
+from rapid.worker.needed_frames import FrameLoader
 from rapid.worker.product_writer import ProductWriter
 from rapid.worker.raw_reader import RawReader
 from rapid.worker.run import PipelineRun, PipelineRunner, PreparedRun, run_payloads
@@ -29,6 +33,7 @@ class AfterburnerJobs:
     products: ProductWriter
     results: ResultsStore
     calibs: CalibStore
+    frames: FrameLoader
 
     def run(self, job: Job, pipeline: Pipeline, camera: Camera) -> ChildReply:
         """Measure what an afterburner adds, and write its products."""
@@ -39,12 +44,23 @@ class AfterburnerJobs:
 
         prepared = self.runner.prepare(raw, pipeline=pipeline, camera=camera, calibs=calibs)
         prepared.frame.excluded_amps = _find_excluded_amps(job, base)
+        needed = self._list_needed(job, pipeline, camera)
+        prepared.frame.inputs = [partial(self.frames.load, result, camera) for result in needed]
+        prepared.frame.input_ids = tuple(result.exposure for result in needed)
+
         run = run_afterburner(self.runner, prepared, run_label=job.batch.run)
+        run.result.provenance.read_results = identify_results(needed)
         if run.result.raw_revision == base.raw_revision:  # Its file may have been solved or compressed since.
             run.result.provenance.raw_sha256 = base.provenance.raw_sha256
 
         self.products.write(run, provenance_kind="afterburner_provenance")
         return ChildReply(result=run.result, joins=base_pipeline)
+
+    def _list_needed(self, job: Job, pipeline: Pipeline, camera: Camera) -> list[DetectorResult]:
+        if pipeline.needs is None:
+            return []
+        neighbourhood = Neighbourhood(self.results, camera, default_pipeline_registry(), job.batch)
+        return neighbourhood.list_needed(pipeline.needs, job.detector)
 
     def _find_base_result(self, job: Job, pipeline: str | None) -> DetectorResult:
         """Return the result that an afterburner extends. With its calibs, it measures the same image."""

@@ -57,6 +57,7 @@ from rapid.worker.builds import BuildJobs
 from rapid.worker.job_errors import describe_error
 from rapid.worker.kept_grades import check_grade_is_kept
 from rapid.worker.messages import PRELOAD, ChildReply, ChildSettings, Preload
+from rapid.worker.needed_frames import FrameLoader
 from rapid.worker.new_calibs import CalibRegistrar
 from rapid.worker.optional_steps import OptionalSteps
 from rapid.worker.preloads import PreloadedVisits
@@ -98,9 +99,11 @@ class ChildWorker:
         self.verifier = CalibVerifier(self.runner, make_calibs, settings.thresholds)
 
         registrar = CalibRegistrar(self.calibs, self.results, self.verifier)
+        frames = FrameLoader(self._raws, self.products, self.results, self.calibs)
+        afterburners = AfterburnerJobs(self.runner, self._raws, self._writer, self.results, self.calibs, frames)
         self._run_by_kind = {
             JobKind.RAW: self._process_raw,
-            JobKind.AFTERBURNER: AfterburnerJobs(self.runner, self._raws, self._writer, self.results, self.calibs).run,
+            JobKind.AFTERBURNER: afterburners.run,
             JobKind.BUILD: BuildJobs(self.runner, self._raws, self._writer, self.results, registrar).run,
         }
         self.greeting = self._warm_up(settings)

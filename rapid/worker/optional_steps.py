@@ -7,7 +7,7 @@ from typing import Any
 
 from payloads.measured import FAILURE_PREFIX
 from payloads.plugin import Frame, Payload
-from rapid.base.runtime.plugins import PAYLOADS, is_packaged
+from rapid.base.runtime.plugins import PAYLOADS, is_packaged, list_entry_points
 from rapid.definitions.metric_values import convert_metrics
 from rapid.definitions.pipeline.models import Pipeline
 from rapid.errors import RapidError, Retry
@@ -15,9 +15,25 @@ from rapid.job_queue.models import STEP_KEY
 from rapid.stores.products.naming import check_key
 from rapid.stores.products.tables import write_table_json
 from rapid.worker.job_errors import describe_error
+from rapid.worker.registry import make_payload
 
 OUTPUTS = ("metrics", "amps", "tables", "files", "areas", "binned", "applied")
 """The attributes of a frame that are stored."""
+
+
+def _is_ours(payload: str) -> bool:
+    return payload in list_entry_points(PAYLOADS) and is_packaged(PAYLOADS, payload)
+
+
+def drop_unusable_steps(pipeline: Pipeline) -> tuple[Pipeline, dict[str, dict[str, Any]]]:
+    """Return a pipeline without the optional steps that cannot be imported or created, and the errors of these."""
+    errors = {}
+    for step in pipeline.steps[count_required_steps(pipeline) :]:
+        try:
+            make_payload(step)
+        except (Exception, SystemExit) as error:  # noqa: BLE001 - a site's code may raise anything
+            errors[step.payload] = describe_error(error) | {STEP_KEY: step.payload}
+    return pipeline.without_payloads(errors) if errors else pipeline, errors
 
 
 def count_required_steps(pipeline: Pipeline) -> int:
@@ -26,7 +42,7 @@ def count_required_steps(pipeline: Pipeline) -> int:
     These are the steps up to the last one that is ours, or is marked as required. If that is only the first, which makes
     the image, there is no measurement to save, and all steps are required.
     """
-    is_required = [step.required or is_packaged(PAYLOADS, step.payload) for step in pipeline.steps]
+    is_required = [step.required or _is_ours(step.payload) for step in pipeline.steps]
     n_required = max((number for number, required in enumerate(is_required, start=1) if required), default=0)
     return n_required if n_required > 1 and not pipeline.builds else len(pipeline.steps)
 
@@ -53,16 +69,21 @@ class OptionalSteps:
     def run(
         self, frame: Frame, payloads: Sequence[Payload], run_one: Callable[[Payload], Mapping[str, float]]
     ) -> dict[str, float]:
-        """Run some payloads, and return their durations. One that fails leaves only a note in the frame."""
+        """Run some payloads, and return their durations. One that fails leaves the frame as it was."""
         timings: dict[str, float] = {}
         for payload in payloads:
             if payload.name not in self.errors:
                 self.announce(payload.name)
                 timings |= self._try(frame, payload, run_one)
                 self.announce("")
-            if error := self.errors.get(payload.name):
-                frame.metrics[f"{payload.name}_note"] = f"{FAILURE_PREFIX}{error.get('message')}"
         return timings
+
+    def note_failures(self, frame: Frame, pipeline: Pipeline) -> dict[str, str]:
+        """Add a note to a frame for each of a pipeline's steps that has failed, and return their messages by name."""
+        optional = (step.payload for step in pipeline.steps[count_required_steps(pipeline) :])
+        messages = {name: str(self.errors[name].get("message")) for name in optional if name in self.errors}
+        frame.metrics |= {f"{name}_note": f"{FAILURE_PREFIX}{message}" for name, message in messages.items()}
+        return messages
 
     def _try(
         self, frame: Frame, payload: Payload, run_one: Callable[[Payload], Mapping[str, float]]

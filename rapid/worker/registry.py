@@ -7,17 +7,17 @@ import json
 from functools import lru_cache
 from typing import TYPE_CHECKING, Any
 
-from pydantic import ValidationError
-
+from payloads.analyses import analysis_names
 from rapid.base.runtime.iterables import group_by
-from rapid.base.runtime.plugins import FORMATS, PAYLOADS, describe_package, list_entry_points
+from rapid.base.runtime.plugins import FORMATS, GATHER_STEPS, PAYLOADS, describe_package, is_packaged, list_entry_points
 from rapid.base.text.checksums import sha256_hex
-from rapid.base.text.known_names import find_closest
-from rapid.base.text.typed_values import find_misreading
 from rapid.definitions.calib_kinds import CALIB_KINDS
 from rapid.definitions.camera.store import list_cameras
 from rapid.definitions.pipeline.code import Code, make_settings_checksum
+from rapid.definitions.pipeline.configs import read_config
+from rapid.definitions.pipeline.declarations import GatherStep
 from rapid.definitions.pipeline.models import Pipeline, PipelineRegistry, Step
+from rapid.definitions.pipeline.step_registry import resolve_step_config
 from rapid.definitions.pipeline.store import find_payload
 from rapid.errors import ConfigurationError
 
@@ -66,20 +66,7 @@ def resolve_config(step: Step) -> "PayloadConfig":
     ConfigurationError
         Raised, naming the field, for a configuration that the payload does not accept.
     """
-    payload = load_payload(step.payload)
-    if misreading := find_misreading(payload.Config, step.config):
-        raise ConfigurationError(f"{step.payload}.{misreading.field}", misreading.reason)
-    try:
-        return payload.Config.model_validate(step.config)
-    except ValidationError as error:
-        first_error = error.errors()[0]
-        field = ".".join([step.payload, *(str(key) for key in first_error["loc"])])
-        reason = first_error["msg"].removeprefix("Value error, ")
-        if first_error["type"] == "extra_forbidden":
-            suggestion = find_closest(str(first_error["loc"][-1]), payload.Config.model_fields)
-            setting_names = ", ".join(sorted(payload.Config.model_fields)) or "none"
-            reason = f"no such setting{f', {suggestion} perhaps' if suggestion else ''} (known: {setting_names})"
-        raise ConfigurationError(field, reason) from error
+    return read_config(step.payload, load_payload(step.payload).Config, step.config)
 
 
 def make_payload(step: Step) -> "Payload":
@@ -127,6 +114,17 @@ def describe_code(pipeline: Pipeline, raw_format: str = "") -> Code:
     )
 
 
+def _check_gather_step(entry: GatherStep, field: str) -> None:
+    names = list_entry_points(GATHER_STEPS)
+    if entry.step not in names:
+        raise ConfigurationError(field, f"no focal-plane step named {entry.step} (known: {', '.join(names)})")
+    if entry.config or not is_packaged(GATHER_STEPS, entry.step):
+        try:
+            resolve_step_config(entry)
+        except ConfigurationError as error:
+            raise ConfigurationError(f"{field}: {error.field}", error.message.split(": ", 1)[-1]) from error
+
+
 def check_pipelines(pipelines: PipelineRegistry, *, trusted: PipelineRegistry | None = None) -> None:
     """Check that every step's payload is installed and accepts its configuration.
 
@@ -159,6 +157,12 @@ def check_pipelines(pipelines: PipelineRegistry, *, trusted: PipelineRegistry | 
                 resolve_config(step)
             except ConfigurationError as error:
                 raise ConfigurationError(f"{field}.config: {error.field}", error.message.split(": ", 1)[-1]) from error
+        for entry in pipeline.gather:
+            _check_gather_step(entry, f"{pipeline.source}.gather")
+    for analysis in pipelines.analyses:
+        if analysis.name not in (known := analysis_names()):
+            raise ConfigurationError("analyses", f"no analysis named {analysis.name} (known: {', '.join(known)})")
+
     cameras = set(list_cameras())
     for rule in pipelines.rules:
         for camera in sorted(rule.cameras - cameras):

@@ -12,13 +12,13 @@ from collections.abc import Callable, Mapping, Sequence
 from concurrent.futures import Future, ThreadPoolExecutor
 from dataclasses import dataclass, field
 from functools import cached_property
+from typing import Any
 
 import rapid
 from payloads.close_ups.measure import add_close_ups
 from payloads.plugin import Calibs, Frame, NoCalibs, Payload, SkySearch
 from payloads.raw.planes import keep_measured_plane
 from rapid.base.runtime.clock import utc_now
-from rapid.base.runtime.mappings import select_keys
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.camera.readout_modes import camera_in_mode
 from rapid.definitions.camera.store import load_camera
@@ -35,7 +35,7 @@ from rapid.definitions.pipeline.models import Pipeline, PipelineRegistry
 from rapid.definitions.pipeline.store import choose_pipeline
 from rapid.errors import MisnamedRawError, NotFoundError
 from rapid.stores.results.models import DetectorResult, Provenance
-from rapid.worker.optional_steps import OptionalSteps, count_required_steps
+from rapid.worker.optional_steps import OptionalSteps, count_required_steps, drop_unusable_steps
 from rapid.worker.raw_errors import RawRemovedError
 from rapid.worker.registry import describe_code, make_payloads, resolved_hash
 from rapid.worker.resource_usage import ResourceUsage, read_memory_mb, release_freed_memory, reset_peak_memory
@@ -196,6 +196,7 @@ class PipelineRunner:
     _payloads_by_config: dict[str, list[Payload]] = field(default_factory=dict)
     _resolved_hash_by_config: dict[str, str] = field(default_factory=dict)
     _code_by_config: dict[tuple[str, str], Code] = field(default_factory=dict)
+    _usable_by_config: dict[str, tuple[Pipeline, dict[str, dict[str, Any]]]] = field(default_factory=dict)
     _recent_configs_by_pipeline: dict[str, list[str]] = field(default_factory=dict)
 
     def list_payloads(self) -> list[Payload]:
@@ -246,7 +247,14 @@ class PipelineRunner:
         PayloadError
             Raised by a payload for a failure it understands.
         """
-        prepared = self.prepare(raw, pipeline=pipeline, camera=camera, calibs=calibs)
+        usable = pipeline
+        if pipeline and optional_steps:
+            if pipeline.config_hash not in self._usable_by_config:
+                self._usable_by_config[pipeline.config_hash] = drop_unusable_steps(pipeline)
+            usable, errors = self._usable_by_config[pipeline.config_hash]
+            optional_steps.errors |= errors
+
+        prepared = self.prepare(raw, pipeline=usable, camera=camera, calibs=calibs)
         frame = prepared.frame
         if get_excluded_amps is not None:
             frame.excluded_amps = get_excluded_amps(prepared.info)
@@ -259,10 +267,9 @@ class PipelineRunner:
         if frame.camera.has_close_ups and frame.detector.id == frame.camera.witness_detector:
             add_close_ups(frame)
 
+        failed_steps = optional_steps.note_failures(frame, pipeline or prepared.pipeline) if optional_steps else {}
         run = self.describe(prepared, timings, run_label=run_label)
-        if optional_steps:
-            errors = select_keys(optional_steps.errors, {payload.name for payload in optional})
-            run.result.provenance.failed_steps = {name: str(error.get("message")) for name, error in errors.items()}
+        run.result.provenance.failed_steps = failed_steps
         return run
 
     def prepare(

@@ -138,7 +138,7 @@ class ProductChecker:
                 yield f"{key} is not JSON"
             elif (
                 key not in referenced
-                and path.parts[-3] != "night"
+                and path.parts[-3] not in {"night", "analyses"}
                 and not path.name.startswith(("summary.", *LATE_PRODUCT_PREFIXES))
                 and path.name.partition(".")[0] not in SERIES_RESULTS  # Settling withdraws a fit, but keeps its files.
                 and not key.startswith(self._list_prefixes_of_failed_jobs())

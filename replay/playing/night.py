@@ -174,7 +174,7 @@ def replay_night(
         answered = set() if night_clock.state is ClockState.STOPPED else list_answered_requests(night)
         with watch_progress(stall_s):
             pacer.finish()
-            system.wait_until_settled(delivered, system_target, answered=answered)
+            system.wait_until_settled(delivered, system_target, answered=answered, has_ended=True)
             if system.refusal:
                 raise RawError(system.refusal)
             result = system.outcome(recording, delivered, system_target=system_target)

@@ -5,7 +5,7 @@ A setting that the user of the replay has made replaces the recorded one, so tha
 
 import contextlib
 import tempfile
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from pathlib import Path
 from typing import Any
@@ -23,7 +23,7 @@ from rapid.stores.results.models import CalibRecord
 from rapid.stores.results.store import ResultsStore, open_results_in
 from rapid.system.settings import make_settings
 from replay.recording.file_finder import FileFinder
-from replay.recording.input_models import NightInputs
+from replay.recording.input_models import TELEMETRY_FOLDER, NightInputs
 from replay.recording.learned_rows import write_rows
 from replay.recording.models import Recording
 from replay.recording.settings_of_night import use_night_pipelines
@@ -47,8 +47,15 @@ def restore_site(
 
     recorded: dict[str, Any] = dict(inputs.values.items())
     recorded |= {name: str(folder / path) for name, path in inputs.paths.items() if name != "metrics_path"}
+    if inputs.telemetry is not None:
+        recorded["telemetry"] = serve_folder(folder / TELEMETRY_FOLDER, inputs.telemetry)
     chosen_by_user = make_settings(inherit_from_running_system=False, uses_camera=False).model_fields_set
     return drop_keys(recorded, chosen_by_user)
+
+
+def serve_folder(folder: Path, setting: Mapping[str, Any]) -> dict[str, Any]:
+    """Return the setting ``telemetry`` for a folder of files. Nothing waits for samples, because all are there."""
+    return {**setting, "url": str(folder.absolute()), "give_up_s": 0.0}
 
 
 def describe_unused_requirements(recording: Recording, finder: FileFinder) -> list[str]:

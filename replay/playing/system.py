@@ -8,14 +8,16 @@ from datetime import UTC, datetime
 from pathlib import Path
 from typing import Any, Self
 
-from rapid.base.runtime.plugins import GATHER_STEPS, list_entry_points
+from rapid.base.runtime.clock import utc_now
 from rapid.coordination.control.store import ControlStore
 from rapid.coordination.requests.models import RequestRecord
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.duties import Duty
 from rapid.definitions.exposure.detector_files import extract_file_name
+from rapid.definitions.pipeline.step_registry import list_site_steps
 from rapid.definitions.pipeline.store import default_pipeline_registry
 from rapid.errors import ConfigurationError, RapidError, StoreError, UnreadableRawError
+from rapid.head.services.scheduled_analyses import AnalysisSchedule
 from rapid.job_queue.client import JobQueue
 from rapid.job_queue.models import Event, EventKind
 from rapid.stores.products.directory import DirectoryStore
@@ -39,6 +41,7 @@ from replay.playing.calib_builds import CalibBuilds
 from replay.playing.direct_source import DirectSource, HeadThread
 from replay.playing.faults import FullDisk, Kill, ProcessFault, is_power_cut
 from replay.playing.machine_speed import measure_benchmark_s
+from replay.playing.mount_motion import add_mount_motion
 from replay.playing.queue_events import QueueEventFollower
 from replay.playing.targets import BucketTarget, DirectoryTarget, RawTarget, SystemTarget
 from replay.recording.answers import condense_answer
@@ -179,7 +182,7 @@ class ReplaySystem:
             is_drawn = self.options.with_plots or self.options.with_display
             self.settings = self.settings.model_copy(update={"draw_plots": is_drawn})
         if "draw_mosaics" not in self.settings.model_fields_set:
-            is_drawn = self.settings.draw_plots or bool(list_entry_points(GATHER_STEPS))  # A plugin may read them.
+            is_drawn = self.settings.draw_plots or bool(list_site_steps())  # A plugin may read them.
             self.settings = self.settings.model_copy(update={"draw_mosaics": is_drawn})
         role_settings = self.settings.model_copy(update={"build_calibs": False})  # see `replay.playing.calib_builds`
         self.supervisor = Supervisor(
@@ -345,13 +348,15 @@ class ReplaySystem:
         *,
         answered: Container[str] = (),
         waited_s: float = 0.0,
+        has_ended: bool = False,
     ) -> bool:
         """Wait until nothing is due. If progress stalls, add to `problems` what hangs, and return False.
 
         ``answered`` has the recorded ids of requests that must end, even if they wait for exposures. ``waited_s`` is the
-        time for which the caller has waited already.
+        time for which the caller has waited already. If the night ``has_ended``, the scheduled analyses must have run too.
         """
         state_checker = self.state_checker(delivered)
+        schedule = AnalysisSchedule(self.results, self.camera, default_pipeline_registry().analyses)
 
         def find_unfinished() -> Iterator[str]:
             # Work is looked for in the order in which it causes other work, so that none slips through.
@@ -361,6 +366,9 @@ class ReplaySystem:
             yield from system_target.find_unfinished(answered)
             yield from find_due_jobs(self.results, self.camera)
             yield from state_checker.find_unfinished()
+            add_mount_motion(self.settings, self.camera.name, self.results, self.job_queue)
+            if has_ended:
+                yield from (f"the analysis {name} has yet to run" for name in schedule.list_unfinished(utc_now()))
             for marks in hasten_due_nights(self.results, self.camera.name):
                 yield f"the verdicts of {marks.stage.night.day_obs} are not settled. {marks.error or ''}".rstrip()
 

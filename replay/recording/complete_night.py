@@ -52,7 +52,8 @@ def save_complete_night(
     summaries = read_prompt_summaries(results, camera.name, set(exposures))
     calibs = NightCalibs(BuildPlanner(results, camera, default_pipeline_registry()), exposures, summaries)
     site = SiteInputs(settings, camera, collected.raws)
-    inputs = site.collect(results, summaries, calibs)
+    request_ids = [event.request_id for event in recording.events if isinstance(event, RequestEvent)]
+    inputs = site.collect(results, summaries, calibs, request_ids)
 
     has_guiders = any(raw.info and raw.info.is_guider for raw in collected.raws)  # A replay does not simulate them.
     if pixels in {None, PixelKind.SEED} and recording.manifest.is_exact:

@@ -60,6 +60,10 @@ class RecordedFile(FrozenModel):
     raw_sha256: str = Field(description="Checksum of the raw as a worker reads it: one detector, unpacked.")
 
 
+TELEMETRY_FOLDER = "telemetry"
+"""The folder of a replay that stands in for the telemetry database."""
+
+
 class RecordedBuild(FrozenModel):
     """When the recorded system built the calib of a sequence."""
 
@@ -89,6 +93,11 @@ class NightInputs(FrozenModel):
     has_late_input: bool = Field(
         default=False,
         description="Whether observers' input came after the first verdict. A replay has all of it from the start.",
+    )
+    telemetry: dict[str, Any] | None = Field(
+        default=None,
+        exclude_if=lambda telemetry: telemetry is None,
+        description="The setting `telemetry` without its server, if the night used any. The samples are among the files.",
     )
     not_recorded: list[str] = Field(default_factory=list, description="Inputs that could not be recorded.")
 

@@ -27,6 +27,7 @@ from rapid.outside.arrival.source import read_raw
 from rapid.redaction import redact_document
 from rapid.stores.exclusions.store import ExclusionStore
 from rapid.stores.results.control_log import ControlLog
+from rapid.stores.results.scheduled_analyses import is_scheduled
 from rapid.stores.results.store import ResultsStore
 from replay.playing.night_time import CLOCK_TOLERANCE_S, NightTime
 from replay.recording.announced_visits import MAX_LEAD_TIME_S, RecordedAnnouncement, select_night_visits, visit_events
@@ -291,6 +292,8 @@ class Recorder:
             created_s = times.to_queue_time_s(record.created_ms / 1000)
             if record.spec is None or not (belongs_to_night or (created_s >= begin_s and not record.members)):
                 continue
+            if is_scheduled(record.spec.client_key):
+                continue  # The head of a replay submits its own.
             yield RequestEvent(
                 at_s=self._to_night_seconds(created_s * 1000, begin_s),
                 request_id=record.request_id,

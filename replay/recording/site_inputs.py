@@ -3,6 +3,7 @@
 Only what is listed here is recorded, so that no address, login or receiver of alerts gets into a recording.
 """
 
+import gzip
 import math
 import os
 from collections.abc import Callable, Iterable, Iterator, Sequence
@@ -14,24 +15,29 @@ import yaml
 
 from payloads.astrometry.catalogue import METADATA_FILE, tile_name, tiles_around
 from payloads.astrometry.plate_solving import SEARCH_RADIUS_IN_FIELD_RADII
+from rapid.base.runtime.mappings import drop_keys
 from rapid.base.text.checksums import sha256_hex
 from rapid.base.text.site_files import list_yaml_files, read_yaml
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.detector_files import split_uri
 from rapid.definitions.exposure.times import as_utc
 from rapid.definitions.sky_folder import GAIA_FOLDER, SKY_FOLDER
-from rapid.errors import ConfigurationError
+from rapid.errors import ConfigurationError, NotFoundError
 from rapid.outside.arrival.bucket import read_object
 from rapid.outside.arrival.raw_locator import list_folders
 from rapid.outside.arrival.source import read_raw
+from rapid.outside.telemetry.point_files import TELEMETRY_SUFFIX, name_copy_of_analysis
 from rapid.redaction import redact_document
 from rapid.stores.products.s3 import is_s3_uri, parse_object_uri
+from rapid.stores.products.store import open_products
 from rapid.stores.results.models import CalibRecord, ExposureSummary
+from rapid.stores.results.scheduled_analyses import ScheduledAnalysisStore
 from rapid.stores.results.store import ResultsStore
 from rapid.system.settings import RoleSettings
 from replay.recording.arrivals import RecordedRaw
 from replay.recording.input_models import (
     FOLDER_PLACEHOLDER,
+    TELEMETRY_FOLDER,
     FileSetting,
     InputFile,
     NightInputs,
@@ -65,8 +71,14 @@ class SiteInputs:
         self._pipeline_inputs: dict[str, str] = {}
         self._not_recorded: list[str] = []
 
-    def collect(self, results: ResultsStore, summaries: Sequence[ExposureSummary], calibs: NightCalibs) -> NightInputs:
-        """Return the inputs of some summaries, without the raws."""
+    def collect(
+        self,
+        results: ResultsStore,
+        summaries: Sequence[ExposureSummary],
+        calibs: NightCalibs,
+        request_ids: Iterable[str],
+    ) -> NightInputs:
+        """Return the inputs of some summaries and requests, without the raws."""
         rows = read_rows(results, self._camera.name, summaries)
         first_verdict_at = min(
             (as_utc(summary.gathered_at) for summary in summaries if summary.gathered_at), default=END_OF_TIME
@@ -75,8 +87,7 @@ class SiteInputs:
         sky = self._settings.astrometry_folder
         for path in (*sky.glob("*.json"), *sky.glob(GAIA_FOLDER)):
             self._add_path(f"data/{SKY_FOLDER}/{path.name}", path)
-        if self._settings.telemetry:
-            self._not_recorded.append("the telemetry")
+        telemetry = self._add_telemetry(results, summaries, request_ids)
 
         earlier_calibs = [calib for calib in calibs.earlier if self._add_calib(calib)]
         paths = self._add_setting_files()
@@ -92,6 +103,7 @@ class SiteInputs:
             builds=calibs.list_builds(),
             rows=rows,
             has_late_input=has_input_after(rows, first_verdict_at),
+            telemetry=telemetry,
             not_recorded=self._not_recorded,
         )
 
@@ -133,6 +145,29 @@ class SiteInputs:
         roots = [folder for folder in list_folders(self._settings.raws) if path.is_relative_to(folder)]
         root = roots[0] if roots else path.parent
         return self._describe(f"raws/{root.resolve().name}/{path.relative_to(root)}", path.read_bytes, str(path))
+
+    def _add_telemetry(
+        self, results: ResultsStore, summaries: Sequence[ExposureSummary], request_ids: Iterable[str]
+    ) -> dict[str, Any] | None:
+        """Add the copies of the samples that steps and analyses have read, and return the setting with which to read them."""
+        camera, products = self._camera.name, open_products(self._settings.products)
+        scheduled = ScheduledAnalysisStore(results.engine)
+        runs = [run for day_obs in {one.day_obs for one in summaries} for run in scheduled.list_runs(camera, day_obs)]
+        of_steps = [key for one in summaries for kind, key in one.products.items() if kind.endswith(TELEMETRY_SUFFIX)]
+        of_analyses = [name_copy_of_analysis(camera, one) for one in (*request_ids, *(run.request_id for run in runs))]
+
+        lines: set[bytes] = set()
+        for key in (*of_steps, *of_analyses):
+            try:
+                lines.update(gzip.decompress(products.get(key)).splitlines(keepends=True))
+            except NotFoundError:  # Most requests read none.
+                if key in of_steps and "the telemetry" not in self._not_recorded:
+                    self._not_recorded.append("the telemetry")
+        if not (lines or self._settings.telemetry):
+            return None
+        content = b"".join(sorted(lines))
+        self._files.append(self._describe(f"{TELEMETRY_FOLDER}/samples.txt", lambda: content))
+        return drop_keys(self._settings.telemetry, {"url", "user", "password"})
 
     def _add_calib(self, calib: CalibRecord) -> bool:
         return self._add_path(f"data/calibs/{calib.path}", self._settings.calibs / calib.path)
@@ -207,18 +242,22 @@ class SiteInputs:
         pipelines: list[Any] = []
         complete_names = set()
         rules: list[Any] = []
+        of_all: dict[str, list[Any]] = {}
         for file in _list_definitions("RAPID_PIPELINE_PATH"):
             document = read_yaml(file) or {}
             rules += document.get("rules") or []
+            for key in ("gather", "analyses"):  # In one file, a later entry has priority.
+                if entries := document.get(key):
+                    of_all[key] = [*self._replace_paths(entries), *of_all.get(key, ())]
             for pipeline in document.get("pipelines") or []:
                 if pipeline["name"] not in complete_names:
                     pipelines.append(self._replace_paths(pipeline))
                 if pipeline.get("extends") != pipeline["name"]:
                     complete_names.add(pipeline["name"])
-        if not pipelines and not rules:
+        if not (pipelines or rules or of_all):
             return ""
 
-        complete = {"pipelines": pipelines, "rules": rules}
+        complete = {"pipelines": pipelines, "rules": rules, **of_all}
         redacted = redact_document(complete)
         if redacted != complete:
             self._not_recorded.append("the passwords and tokens in the site's pipelines")

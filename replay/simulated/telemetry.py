@@ -21,6 +21,9 @@ TRACKING_DEG_PER_S = 0.002
 HEXAPOD_UM_PER_ARCSEC = 50.0
 """Decentre of the camera that moves the image by an arcsecond."""
 LOOP_IDLE, LOOP_WAITING_FOR_IMAGE = 1, 2
+TOWER_INDEX = 301
+CALM_M_PER_S, WIND_M_PER_S_PER_ARCSEC = 4.0, 20.0
+"""The wind at the weather tower is taken to be what shakes the telescope."""
 
 
 class Topic(NamedTuple):
@@ -32,7 +35,7 @@ class Topic(NamedTuple):
 
 
 def simulate_telemetry(exposure: PlannedExposure) -> dict[str, Topic]:
-    """Return the telemetry around an exposure of the sky, by the names that `TelemetryConfig` gives its series.
+    """Return the telemetry around an exposure of the sky, by the names that `TelemetryConfig` gives its series, and the wind.
 
     The encoders show shaking, a tail and the rotator's error, but not a drift. The focal plane's x is the azimuth.
     """
@@ -62,6 +65,9 @@ def simulate_telemetry(exposure: PlannedExposure) -> dict[str, Topic]:
     azimuth_error_deg = errors_arcsec[0] / 3600.0 / math.cos(math.radians(elevation_deg))
     rotator_deg = exposure.as_built.rotator_deg if exposure.as_built else 0.0
     loop_state = np.array([LOOP_IDLE if causes.open_loop else LOOP_WAITING_FOR_IMAGE], dtype=np.float64)
+    wind_time_s = np.arange(0.0, exposure.exposure_time_s, 1.0)
+    shaking_arcsec = float(np.hypot(*causes.shake_arcsec))
+    wind_m_per_s = CALM_M_PER_S + WIND_M_PER_S_PER_ARCSEC * shaking_arcsec + rng.normal(0.0, 0.3, len(wind_time_s))
     return {
         "azimuth": axis("MTMount.azimuth", exposure.azimuth_deg or 0.0, azimuth_error_deg),
         "elevation": axis("MTMount.elevation", elevation_deg, errors_arcsec[1] / 3600.0),
@@ -69,6 +75,9 @@ def simulate_telemetry(exposure: PlannedExposure) -> dict[str, Topic]:
         "camera_hexapod": hexapod(1, camera_um),
         "m2_hexapod": hexapod(2, np.zeros_like(camera_um)),
         "active_optics": Topic("lsst.sal.MTAOS.logevent_closedLoopState", time_s[:1], {"state": loop_state}),
+        "wind": Topic(
+            "lsst.sal.ESS.airFlow", wind_time_s, {"speed": wind_m_per_s, "salIndex": 0.0 * wind_time_s + TOWER_INDEX}
+        ),
     }
 
 

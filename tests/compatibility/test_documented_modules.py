@@ -38,6 +38,8 @@ def is_refused(call: Callable[[], object], error: type[Exception]) -> bool:
 CALLS = {
     "rapid.client": lambda m: m.make_spec(exposures=[2026112000012]).select.exposures == (2026112000012,),
     "rapid.client.alerts": lambda m: is_refused(lambda: m.AlertClient("localhost"), ConfigurationError),
+    "rapid.client.frames": lambda m: is_refused(lambda: m.process("missing.fits"), FileNotFoundError),
+    "rapid.gather.focal_plane": lambda m: m.StepSite(results="", products="", camera="LSSTCam").is_live,
     "rapid.alerts.receivers": lambda m: {"slack", "webhook"} <= set(m.channel_names()),
     "rapid.alerts.messages": lambda m: m.Status.TRIGGER.is_firing and not m.Status.RESOLVE.is_firing,
     "rapid.client.tables": lambda m: m.make_table([{"x_px": 1.5}], first=(), units={})["x_px"].unit == "pix",

@@ -8,6 +8,7 @@ from contextlib import closing
 import numpy as np
 import pytest
 
+from rapid.stores.results.due_jobs import DueJobStore
 from rapid.stores.results.store import ResultsStore
 from tests.compatibility.archives import unpack
 from tests.compatibility.read_folder import find_lost
@@ -37,11 +38,9 @@ def results(system) -> Iterator[ResultsStore]:
         yield store
 
 
-def assert_as_recorded(system: Installation, results: ResultsStore, *, n_retries: int = 0) -> None:
+def assert_as_recorded(system: Installation, results: ResultsStore) -> None:
     """Check the night's summaries, and that those without a raw have their first grades and measurements."""
     recorded = json.loads((system.folder / "answers.json").read_text())
-    for index in GONE:
-        recorded["after"][index]["version"] += n_retries
     night = json.loads(json.dumps(describe_night(results)))
     assert list(find_lost(recorded["after"], night, "")) == []
 
@@ -76,11 +75,10 @@ def test_a_running_system_leaves_the_kept_results_alone(system, results):
     with system.running(popen=ForkedProcess):
         write_raw(system.folder, DAY_OBS, len(TRANSPARENCIES) + N_DARKS + 1)
         (summary,) = wait_until(lambda: list_sky_summaries(results)[n_summaries:], "the next exposure is processed")
-        # That version has not marked the jobs whose raws are missing, so the head tries each of them once more.
-        wait_until(lambda: all(list_sky_summaries(results)[index].version > 2 for index in GONE))
+        wait_until(lambda: not DueJobStore(results.engine).list_due(summary.camera), "all marks are cleared")
 
     assert "dark" in summary.provenance.calibs
-    assert_as_recorded(system, results, n_retries=1)
+    assert_as_recorded(system, results)
 
 
 @pytest.mark.slow("starts all roles")

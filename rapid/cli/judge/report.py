@@ -16,7 +16,6 @@ from rapid.gather.mosaics import add_mosaics
 from rapid.reports.page import IllustratedReport, render_reports
 from rapid.reports.report import night_report
 from rapid.reports.report_models import NightReport
-from rapid.reports.thumbnails import make_thumbnails
 from rapid.stores.products.store import ProductsStore, open_products
 from rapid.stores.results.models import ExposureSummary
 from rapid.stores.results.store import ResultsStore, open_results_in
@@ -41,7 +40,7 @@ def report_nights(
             report = night_report(camera, results, day_obs, stored_summaries=summaries, requirements=requirements)
             pictured = [summary for summary in summaries if (summary.exposure, summary.pipeline) in printed]
             _draw_mosaics(report, pictured, results, products)
-            yield IllustratedReport(report, make_thumbnails(report, products))
+            yield IllustratedReport.read(report, products)
 
 
 def _draw_mosaics(

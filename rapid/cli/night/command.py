@@ -70,12 +70,11 @@ def report(
         reports = [_report_night(stores, night.day_obs) for night in season.nights if html is not None]
     if html is not None:
         from rapid.reports.page import IllustratedReport, render_reports
-        from rapid.reports.thumbnails import make_thumbnails
         from rapid.stores.products.store import open_products
 
         html.parent.mkdir(parents=True, exist_ok=True)
         products = open_products(stores.settings.products)
-        illustrated = [IllustratedReport(of_night, make_thumbnails(of_night, products)) for of_night in reports]
+        illustrated = [IllustratedReport.read(of_night, products) for of_night in reports]
         write_output(html, render_reports(illustrated, link_to=link_to.rstrip("/")), force=force)
     if as_json:
         print_json(season or reports[0])

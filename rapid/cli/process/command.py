@@ -228,12 +228,9 @@ def _print_result(document: dict[str, Any], *, as_json: bool, verbose: bool = Fa
 
 def open_calibs(data: Path) -> Any:
     """Return a function that looks up an exposure's calibs in a data folder."""
-    from rapid.stores.calibs.store import CalibCache, CalibStore, FrameCalibs
+    from rapid.client.frames import look_up_calibs
 
-    results = open_results_in(data)
-    cache = CalibCache(CalibStore(data / "calibs", results), results)
-    cache.refresh()
-    return lambda info: FrameCalibs(cache, info)
+    return look_up_calibs(data / "calibs", open_results_in(data))
 
 
 def _write_images(run: Any, folder: Path, results: "ResultsStore | None", *, force: bool) -> dict[str, str]:

@@ -20,8 +20,8 @@ from rapid.coordination.requests.selection import FIELDS_OF_KINDS, Selection
 from rapid.coordination.requests.spellings import read_requirements, read_work
 from rapid.definitions.calib_kinds import CALIB_KINDS, calib_kind
 from rapid.definitions.exposure.models import ImageType
+from rapid.definitions.pipeline.declarations import NAME as PIPELINE_NAME
 from rapid.definitions.pipeline.models import CALIB_BUILD_PREFIX
-from rapid.definitions.pipeline.models import NAME as PIPELINE_NAME
 from rapid.documents import from_attributes
 from rapid.job_queue.models import PROMPT as PROMPT
 

@@ -7,7 +7,8 @@ from pydantic import ValidationError
 
 from rapid.base.text.known_names import suggest_names
 from rapid.base.text.validation_errors import format_first_error
-from rapid.definitions.pipeline.models import Pipeline, Step
+from rapid.definitions.pipeline.declarations import merge_gather_steps
+from rapid.definitions.pipeline.models import NEEDS_AFTERBURNER, Pipeline, Step
 from rapid.errors import ConfigurationError
 
 
@@ -56,7 +57,10 @@ def _merge(base: Pipeline, own: Pipeline) -> Pipeline:
         "description": own.description or base.description,
         "steps": _merge_steps(base.steps, own.steps),
         "afterburner": _merge_steps(base.afterburner, own.afterburner),
+        "gather": merge_gather_steps(base.gather, own.gather),
     }
+    if fields["needs"] and not fields["afterburner"]:
+        raise ConfigurationError(own.source, NEEDS_AFTERBURNER)
     try:
         return Pipeline(**fields)
     except ValidationError as error:

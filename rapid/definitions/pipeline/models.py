@@ -7,6 +7,7 @@ mistake is reported then, with its field.
 
 import json
 import re
+from collections.abc import Collection
 from fnmatch import fnmatchcase
 from functools import cached_property, lru_cache
 from importlib.metadata import version
@@ -19,13 +20,11 @@ from rapid.base.text.checksums import sha256_hex
 from rapid.definitions.camera.models import DetectorPurpose
 from rapid.definitions.exposure.models import ImageType
 from rapid.definitions.exposure.site_fields import CameraName, ImageTypeName
+from rapid.definitions.pipeline.declarations import NAME, GatherStep, Needs, ScheduledAnalysis
 from rapid.definitions.pipeline_kinds import KIND_BY_PAYLOAD, JobKind, PipelineKind
 from rapid.documents import FrozenModel
 
 __all__ = ["Pipeline", "Rule", "Step"]
-
-NAME = r"^[a-z][a-z0-9_]*$"
-"""Regular expression for the name of a pipeline, payload or pool."""
 
 CALIB_BUILD_PREFIX = "build_"
 """Prefix of the pipelines and payloads with which the head builds each kind of calib, and of the requests for them."""
@@ -35,6 +34,10 @@ AFTERBURNER_SUFFIX = "_after"
 
 WAVEFRONT_PREFIXES = ("wavefront", "aos_")
 """Prefixes of the names of pipelines that estimate wavefronts for the active optics system (AOS)."""
+
+NEEDS_AFTERBURNER = (
+    "needs: list the payloads that read other frames under `afterburner`, so that no verdict waits for them"
+)
 
 PIPELINE_CONFIG_KEY, LAST_PAYLOAD_KEY = "pipeline", "last"
 """Special keys in a request's configuration: ``{pipeline: {last: NAME}}`` ends the pipeline after the payload NAME."""
@@ -86,6 +89,16 @@ class Pipeline(FrozenModel):
         default=(),
         description="Payloads that run at low priority after the exposure's summary is made, and add to the same result.",
     )
+    needs: Needs | None = Field(
+        default=None,
+        exclude_if=lambda needs: needs is None,
+        description="Other frames that the afterburner gets: `previous`, `group`, a list of detectors, or a mapping.",
+    )
+    gather: tuple[GatherStep, ...] = Field(
+        default=(),
+        exclude_if=lambda steps: not steps,
+        description="Focal-plane steps, which follow those of all pipelines.",
+    )
     after_time_limit_s: float = Field(default=600.0, gt=0, description="Timeout of the afterburner [s].")
     after_runs: Literal["every", "night"] = Field(
         default="every",
@@ -124,6 +137,8 @@ class Pipeline(FrozenModel):
     def _check_afterburner(self) -> "Pipeline":
         if self.builds and self.afterburner:
             raise ValueError("a pipeline that builds calibs cannot have an afterburner")
+        if self.needs and self.steps and not (self.afterburner or self.extends):
+            raise ValueError(NEEDS_AFTERBURNER)
         duplicates = {step.payload for step in self.afterburner} & {step.payload for step in self.steps}
         if duplicates:
             raise ValueError(f"afterburner: {sorted(duplicates)[0]} is one of the pipeline's steps")
@@ -149,9 +164,17 @@ class Pipeline(FrozenModel):
         return JobKind.RAW
 
     @property
+    def steps_after_verdict(self) -> tuple[GatherStep, ...]:
+        """The focal-plane steps that follow its afterburner. Builds have none."""
+        return () if self.builds else tuple(step for step in self.gather if step.after_verdict)
+
+    @property
     def after(self) -> "Pipeline | None":
-        """The pipeline of the afterburner: the first step, which makes the image, then the afterburner's payloads."""
-        if not self.afterburner:
+        """The pipeline of the afterburner: the first step, which makes the image, then the afterburner's payloads.
+
+        It has no jobs if only focal-plane steps follow the verdict.
+        """
+        if not (self.afterburner or self.steps_after_verdict):
             return None
         return self.model_copy(
             update={
@@ -160,6 +183,7 @@ class Pipeline(FrozenModel):
                 "steps": (self.steps[0], *self.afterburner),
                 "time_limit_s": self.after_time_limit_s,
                 "afterburner": (),
+                "gather": (),
                 "verifies": None,
             }
         )
@@ -196,6 +220,12 @@ class Pipeline(FrozenModel):
         configured._defined = self.as_defined if overrides else self._defined
         return configured if last_payload is None else configured._truncate_after(last_payload)
 
+    def without_payloads(self, names: Collection[str]) -> "Pipeline":
+        """Return a copy that lacks some of its steps, as does its definition."""
+        reduced = self.model_copy(update={"steps": tuple(step for step in self.steps if step.payload not in names)})
+        reduced._defined = self._defined and self._defined.without_payloads(names)
+        return reduced
+
     def _truncate_after(self, last_payload: str) -> "Pipeline":
         """Return a copy that ends with a payload, without verification and afterburner."""
         n_kept_steps = max(
@@ -209,9 +239,10 @@ class Pipeline(FrozenModel):
 
     @property
     def config_hash(self) -> str:
-        """Return the sha256 of everything that affects the result."""
+        """Return the sha256 of everything that affects the result of a detector."""
         # `after_runs` decides when the afterburner runs, and `kind` how results are judged. Neither changes a result.
-        text = json.dumps(self.model_dump(mode="json", exclude={"description", "after_runs", "kind"}), sort_keys=True)
+        excluded = {"description", "after_runs", "kind", "gather"}
+        text = json.dumps(self.model_dump(mode="json", exclude=excluded), sort_keys=True)
         return sha256_hex(text)
 
 
@@ -384,6 +415,8 @@ class PipelineRegistry(FrozenModel):
 
     pipelines: tuple[Pipeline, ...]
     rules: tuple[Rule, ...]
+    gather: tuple[GatherStep, ...] = Field(default=(), description="The focal-plane steps of all pipelines.")
+    analyses: tuple[ScheduledAnalysis, ...] = ()
 
     def get(self, name: str) -> Pipeline | None:
         """Return the pipeline of a name, or None; ``quicklook_after`` is the afterburner of ``quicklook``."""
@@ -421,7 +454,7 @@ class PipelineRegistry(FrozenModel):
     def beside(self) -> frozenset[str]:
         """Names of the pipelines that are never an image's main pipeline: additional ones and afterburners."""
         main_pipeline_names = {rule.pipeline for rule in self.rules if not rule.beside}
-        afterburner_names = {pipeline.name + AFTERBURNER_SUFFIX for pipeline in self.pipelines if pipeline.afterburner}
+        afterburner_names = {pipeline.name + AFTERBURNER_SUFFIX for pipeline in self.pipelines if pipeline.after}
         # An operator can choose a wavefront pipeline that no rule names.
         names = frozenset(rule.pipeline for rule in self.rules).union(filter(is_wavefront_pipeline, self.names))
         return (names - main_pipeline_names) | afterburner_names

@@ -20,6 +20,7 @@ from rapid.base.text.validation_errors import read_model
 from rapid.definitions.calib_kinds import CALIB_KINDS
 from rapid.definitions.camera.models import DetectorPurpose
 from rapid.definitions.exposure.models import ExposureInfo
+from rapid.definitions.pipeline.declarations import GatherStep, ScheduledAnalysis, merge_gather_steps
 from rapid.definitions.pipeline.extensions import resolve_pipeline
 from rapid.definitions.pipeline.models import (
     AFTERBURNER_SUFFIX,
@@ -43,10 +44,12 @@ PACKAGED = Path(__file__).parent / "data"
 
 
 class _PipelineFile(NoExtraFieldsModel):
-    """One YAML file: pipelines, rules, or both."""
+    """One YAML file. It may have any of these lists."""
 
     pipelines: list[Pipeline] = Field(default_factory=list)
     rules: list[Rule] = Field(default_factory=list)
+    gather: list[GatherStep] = Field(default_factory=list)
+    analyses: list[ScheduledAnalysis] = Field(default_factory=list)
 
 
 def _read(path: Path) -> _PipelineFile:
@@ -101,6 +104,7 @@ def load_pipeline_registry(folders: Iterable[Path]) -> PipelineRegistry:
     """
     definitions: dict[str, list[Pipeline]] = {}
     rules: list[Rule] = []
+    contents: list[_PipelineFile] = []
     for folder in folders:
         names_in_folder: set[str] = set()
         for path in list_yaml_files(folder):
@@ -119,10 +123,16 @@ def load_pipeline_registry(folders: Iterable[Path]) -> PipelineRegistry:
                     names_in_folder.add(pipeline.name)
                 definitions.setdefault(pipeline.name, []).append(pipeline)
             rules.extend(content.rules)
+            contents.append(content)
         for pipeline in _make_build_pipelines() if folder == PACKAGED else ():
             definitions.setdefault(pipeline.name, []).append(pipeline)
 
-    pipelines = {name: resolve_pipeline(of_name, definitions) for name, of_name in definitions.items()}
+    gather = merge_gather_steps((), (step for content in reversed(contents) for step in content.gather))
+    analyses = {analysis.name: analysis for content in reversed(contents) for analysis in content.analyses}
+    pipelines = {}
+    for name, of_name in definitions.items():
+        resolved = resolve_pipeline(of_name, definitions)
+        pipelines[name] = resolved.model_copy(update={"gather": merge_gather_steps(gather, resolved.gather)})
     for rule in rules:
         if base_pipeline_name(rule.pipeline) is not None:
             raise ConfigurationError(
@@ -135,7 +145,9 @@ def load_pipeline_registry(folders: Iterable[Path]) -> PipelineRegistry:
                 f"{rule.source}.pipeline", f"{rule.pipeline} is not defined (known: {known_names})"
             )
     _check_rubintv_entries(pipelines.values())
-    return PipelineRegistry(pipelines=tuple(pipelines.values()), rules=tuple(rules))
+    return PipelineRegistry(
+        pipelines=tuple(pipelines.values()), rules=tuple(rules), gather=gather, analyses=tuple(analyses.values())
+    )
 
 
 def _check_rubintv_entries(pipelines: Iterable[Pipeline]) -> None:

@@ -11,10 +11,9 @@ from rapid.display.expired_products import prune_story
 from rapid.display.live.reader import EventReader
 from rapid.display.live.summaries import read_hindsight, read_stored_summaries, wait_for_hindsight
 from rapid.display.pages.url_parameters import get_page_parameters
-from rapid.reports.page import render_report
+from rapid.reports.page import IllustratedReport, render_reports
 from rapid.reports.report import list_regraded, night_report
 from rapid.reports.report_models import NightReport
-from rapid.reports.thumbnails import make_thumbnails
 from rapid.stores.nightlog.night import grade_night, select_main_pipeline_summaries
 
 
@@ -76,12 +75,11 @@ def report_routes(reader: EventReader) -> APIRouter:
         report_data = await make_report(day_obs)
 
         def render() -> str:
-            return render_report(
-                report_data,
+            return render_reports(
+                [IllustratedReport.read(report_data, products)],
                 # A saved page is opened elsewhere, so its links must be absolute.
                 link_to=str(request.url).partition("/night/")[0] if is_download else "../..",
                 problems=() if is_download else url_parameters.problems,
-                pictures=make_thumbnails(report_data, products),
             )
 
         html = await reader.query_results(render)

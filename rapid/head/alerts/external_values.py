@@ -98,14 +98,14 @@ class ExternalValueReader:
             await asyncio.sleep(series.every_s)
 
     def _list_sensors(self, series: SeriesStatistic) -> dict[str, list[str]]:
-        from rapid.outside.telemetry.influx import open_telemetry  # deferred, because it loads numpy
+        from rapid.outside.telemetry.reader import open_telemetry  # deferred, because it loads numpy
 
         now = utc_now()
         span = timedelta(seconds=max(series.last_s, SENSOR_CHECK_INTERVAL_S))
         return open_telemetry(self._telemetry_config).list_sensors(series, now - span, now)
 
     def _query(self, series: SeriesStatistic) -> Scalar:
-        from rapid.outside.telemetry.influx import open_telemetry  # deferred, because it loads numpy
+        from rapid.outside.telemetry.reader import open_telemetry  # deferred, because it loads numpy
 
         return open_telemetry(self._telemetry_config).statistics(series, [utc_now()])[0]
 

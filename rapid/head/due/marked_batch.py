@@ -2,11 +2,16 @@
 
 from collections.abc import Sequence
 from dataclasses import dataclass, field
+from datetime import datetime, timedelta
 
 from rapid.coordination.inputs.differences import Difference, Input, StoredInputs
+from rapid.coordination.inputs.needed import Neighbourhood, identify_results
 from rapid.coordination.requests.archive import RequestArchive
 from rapid.coordination.requests.models import RequestRecord, RequestState
 from rapid.definitions.camera.models import Camera
+from rapid.definitions.exposure.times import as_utc
+from rapid.definitions.pipeline.code import make_settings_checksum, name_focal_plane_stage
+from rapid.definitions.pipeline.declarations import Needs
 from rapid.definitions.pipeline.models import Pipeline, PipelineRegistry
 from rapid.head.due.attempts import Attempts
 from rapid.job_queue.models import PROMPT, BatchKey
@@ -23,12 +28,15 @@ class Stage:
     ----------
     attempt_marks
         The marks that store what was tried for it.
+    not_before
+        The time until which it waits for the other frames that it needs.
     """
 
     key: BatchKey
     pipeline: Pipeline
     differences: list[Difference]
     attempt_marks: Sequence[DueMark]
+    not_before: datetime | None = None
 
     @property
     def attempts(self) -> Attempts:
@@ -105,13 +113,36 @@ class MarkedBatchReader:
         if pipeline.after and (key.run == PROMPT or pipeline.after_runs == "every"):
             after_key = key.model_copy(update={"pipeline": pipeline.after.name})
             attempt_marks = _select_marks(dormant, after_key, DueReason.TRIED)
-            afterburner = Stage(after_key, pipeline.after, _list_missing_afterburners(stored), attempt_marks)
+            afterburner = Stage(after_key, pipeline.after, [], attempt_marks)
+            self._compare_afterburner(afterburner, stored)
 
         request = None if key.run == PROMPT else RequestArchive(self._results.engine).by_run(camera, key.run)
         returned = {
             mark.detector: uri for mark in marks if (uri := mark.details.get("raw_uri")) and mark.detector is not None
         }
         return MarkedBatch(stored, jobs, afterburner, request, returned)
+
+    def list_readers(self, key: BatchKey) -> list[BatchKey]:
+        """Return the other batches whose afterburners may read the results of one."""
+        return Neighbourhood(self._results, self._camera, self._registry, key).list_readers()
+
+    def _compare_afterburner(self, stage: Stage, stored: StoredInputs) -> None:
+        summary, pipeline = stored.summary, stored.pipeline
+        if pipeline.afterburner:
+            stage.differences += _list_missing_afterburners(stored)
+        if pipeline.needs:
+            neighbourhood = Neighbourhood(self._results, self._camera, self._registry, stored.key)
+            stage.differences += _list_changed_needs(stored, pipeline.needs, neighbourhood)
+            if stage.differences and summary.gathered_at and neighbourhood.expects_more(pipeline.needs, summary):
+                stage.not_before = as_utc(summary.gathered_at) + timedelta(seconds=pipeline.needs.wait_s)
+
+        has_steps_to_run = pipeline.steps_after_verdict and summary.n_finished
+        if (
+            has_steps_to_run
+            and summary.provenance
+            and name_focal_plane_stage(stage.key.pipeline) not in summary.provenance.code
+        ):
+            stage.differences.append(Difference(Input.RESULT, None, f"steps {summary.version}"))
 
     def _is_repeated_unasked(self, difference: Difference, without_raws: set[int | None]) -> bool:
         if difference.kind is Input.EXCLUSION:
@@ -152,4 +183,14 @@ def _list_missing_afterburners(stored: StoredInputs) -> list[Difference]:
     ]
     if summary.n_afterburned < len(counted) - len(differences):
         differences.append(Difference(Input.RESULT, None, str(len(differences))))
+    return differences
+
+
+def _list_changed_needs(stored: StoredInputs, needs: Needs, neighbourhood: Neighbourhood) -> list[Difference]:
+    differences = []
+    for detector, result in stored.results.items():
+        if (afterburner := result.provenance.afterburner) and detector not in stored.summary.set_aside:
+            wanted = identify_results(neighbourhood.list_needed(needs, detector, reads_all=True))
+            if wanted != afterburner.read_results:
+                differences.append(Difference(Input.RESULT, detector, make_settings_checksum(wanted)))
     return differences

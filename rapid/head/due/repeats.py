@@ -48,6 +48,24 @@ class BatchRepeater:
         """Drop the listings of the raws, which the batches of one step share."""
         self._listed_nights.clear()
 
+    def pass_on(self, key: BatchKey, marks: Sequence[DueMark]) -> bool:
+        """Mark the batches that read a new summary's results, and return whether its own marks have changed. It blocks."""
+        summary_marks = [mark.id for mark in marks if mark.reason is DueReason.SUMMARY]
+        if not (summary_marks and any(pipeline.needs for pipeline in self._context.registry.pipelines)):
+            return False
+        rows = [
+            make_mark(
+                self._context.camera.name,
+                DueReason.INPUTS,
+                run=one.run,
+                exposure=one.exposure_id,
+                pipeline=one.pipeline,
+            )
+            for one in (key, *self._reader.list_readers(key))
+        ]
+        self._marks.replace(summary_marks, rows)
+        return True
+
     async def advance(self, key: BatchKey, marks: Sequence[DueMark], lane: Lane | None) -> Waiting | None:
         """Enqueue what a batch needs, and return what it waits for; None if its marks can be cleared.
 
@@ -167,7 +185,7 @@ class BatchRepeater:
         self, batch: MarkedBatch, stage: Stage, state: BatchState | None, lane: Lane | None
     ) -> Waiting | None:
         summary = batch.stored.summary
-        stamps = {one.key: str(state.version if state and one.detector is None else 0) for one in stage.differences}
+        stamps = await asyncio.to_thread(_stamp_afterburners, batch, stage, state)
         ended = [one.key for one in stage.differences if stage.attempts.has_ended(one, stamps[one.key], state)]
         due = [one for one in stage.differences if one.key not in ended]
         if not due:
@@ -175,6 +193,8 @@ class BatchRepeater:
             return None
         if _is_recently_partial(summary):
             return Waiting(Wait.WORK)  # The afterburner should run once, on all results.
+        if stage.not_before and (remaining_s := (stage.not_before - utc_now()).total_seconds()) > 0:
+            return Waiting(Wait.WORK, max_s=remaining_s)
         if not self._schedule.has_room(lane):
             return Waiting(Wait.ROOM, lane)
 
@@ -187,7 +207,7 @@ class BatchRepeater:
             request_id = batch.request.request_id if batch.request else None
             spec = make_afterburner_spec(stage.key, stage.pipeline, summary, raws, batch.config, request_id=request_id)
             await self._batches.enqueue(spec)
-        if not raws:
+        elif not raws:
             await self._job_queue.execute(request_summary, stage.key)
         await self._remember(stage, Attempts({one.key: stamps[one.key] for one in due}, ended))
         log.info("afterburner enqueued", exposure_id=summary.exposure, pipeline=stage.pipeline.name, n_queued=len(raws))
@@ -215,6 +235,16 @@ class BatchRepeater:
 def _stamp_all(batch: MarkedBatch, stage: Stage) -> dict[str, str]:
     stored = batch.stored
     return {one.key: stamp_outcome(one, stored.results, stored.summary.version) for one in stage.differences}
+
+
+def _stamp_afterburners(batch: MarkedBatch, stage: Stage, state: BatchState | None) -> dict[str, str]:
+    def stamp(detector: int | None) -> str:
+        if detector is None:
+            return str(state.version if state else 0)
+        afterburner = batch.stored.results[detector].provenance.afterburner
+        return str(afterburner and afterburner.finished_at)
+
+    return {one.key: stamp(one.detector) for one in stage.differences}
 
 
 def _list_deferred(summary: ExposureSummary) -> set[int]:

@@ -5,7 +5,7 @@ The schedule only saves work. The marks say what is due, so a new leader starts 
 
 from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from enum import Enum, auto
 
 from rapid.job_queue.models import PROMPT, BatchKey
@@ -36,10 +36,11 @@ class Wait(Enum):
 
 @dataclass(frozen=True)
 class Waiting:
-    """Why a batch keeps its marks, and the lane in which it is enqueued or wants to be."""
+    """Why a batch keeps its marks, the lane in which it is enqueued or wants to be, and the time after which it waits no more."""
 
     reason: Wait
     lane: Lane | None = None
+    max_s: float = field(default=MAX_DELAY_S, compare=False)
 
 
 @dataclass
@@ -91,7 +92,7 @@ class Schedule:
         if waiting is None:
             return
         delay_s = min(2 * earlier.delay_s, MAX_DELAY_S) if earlier else FIRST_DELAY_S
-        until_s = now_s + delay_s if waiting.reason is Wait.WORK else float("inf")
+        until_s = now_s + min(delay_s, waiting.max_s) if waiting.reason is Wait.WORK else float("inf")
         self._entries[key] = _Entry(waiting, _find_last_change(marks), delay_s, until_s)
         self._n_in_flight[waiting.lane] += waiting.reason is Wait.WORK
 

@@ -91,20 +91,23 @@ class DueJobService(LeaderService):
         self._schedule.keep_only(by_batch)
         self._repeater.forget_listings()
 
-        n_compared, has_freed_room = 0, False
+        n_compared, can_go_on = 0, False
         for key in sorted(by_batch, key=lambda key: (chronological_key(key.exposure_id), key.id), reverse=True):
             are_pending = self._context.builds.are_pending
             if self._schedule.is_ready(key, by_batch[key], now_s=time.monotonic(), has_pending_builds=are_pending):
-                has_freed_room |= await self._advance_batch(key, by_batch[key])
+                can_go_on |= await self._advance_batch(key, by_batch[key])
                 n_compared += 1
                 if n_compared >= MAX_BATCHES_PER_STEP:
                     return True
-        return await self._split_nights([mark for mark in marks if not mark.exposure]) or has_freed_room
+        return await self._split_nights([mark for mark in marks if not mark.exposure]) or can_go_on
 
     async def _advance_batch(self, key: BatchKey, marks: Sequence[DueMark]) -> bool:
-        """Do the next step for a batch, and return whether it has left its lane. An error holds up no other batch."""
+        """Do the next step for a batch, and return whether more can be done at once. An error holds up no other batch."""
         lane = self._schedule.begin(key)
         try:
+            if await asyncio.to_thread(self._repeater.pass_on, key, marks):
+                self._schedule.record(key, marks, Waiting(Wait.WORK, lane), now_s=time.monotonic())
+                return True
             waiting = await self._repeater.advance(key, marks, lane)
         except Exception as error:
             if isinstance(error, StoreError | RefusedError) and not isinstance(error, BadRecordError):

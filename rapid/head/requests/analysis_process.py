@@ -31,8 +31,10 @@ from rapid.definitions.metric_values import convert_metrics
 from rapid.definitions.telemetry import SeriesName, describe_mixed_sensors
 from rapid.errors import BadRequestError, PayloadError, RapidError
 from rapid.head.requests.analysis_messages import FAILURE_CODE, AnalysisTask
-from rapid.outside.telemetry.influx import TelemetryError, TelemetryReader, open_telemetry
+from rapid.outside.telemetry.influx import TelemetryError, TelemetryReader
 from rapid.outside.telemetry.models import TelemetryConfig
+from rapid.outside.telemetry.point_files import compress_lines, name_copy_of_analysis
+from rapid.outside.telemetry.reader import open_telemetry
 from rapid.stores.nightlog.night import compact_summary, select_main_pipeline_summaries
 from rapid.stores.products.naming import sanitise_key_part
 from rapid.stores.products.store import open_products
@@ -56,13 +58,16 @@ class StoredTimeSpan:
         self.series = (
             SeriesName.model_validate(task.config[SERIES_CONFIG_KEY]) if SERIES_CONFIG_KEY in task.config else None
         )
+        self.telemetry_lines: list[str] = []
         self.warnings: dict[str, str] = {}
         """A warning for each telemetry measurement (table) whose returned samples mix several sensors."""
 
     @cached_property
     def _reader(self) -> TelemetryReader:
         # A long span may need more time than the query for one exposure.
-        return open_telemetry(self._task.site.telemetry, read_s=self._task.site.limit_s / 2)
+        reader = open_telemetry(self._task.site.telemetry, read_s=self._task.site.limit_s / 2)
+        reader.copied_lines = self.telemetry_lines
+        return reader
 
     @cached_property
     def _telescope_config(self) -> TelemetryConfig:
@@ -109,6 +114,13 @@ class StoredTimeSpan:
         }
         return {name: replace(samples, time_s=samples.time_s + first_s) for name, samples in shifts.items()}
 
+    def during(self, exposure: ExposureSummary) -> tuple[float, float]:
+        """Return the start and the end of an exposure, in seconds from the start of the span."""
+        if (begin := tai_to_utc(exposure.metadata.begin)) is None:
+            raise PayloadError(f"exposure {exposure.exposure} has no start time")
+        first_s = (begin - self.begin).total_seconds()
+        return first_s, first_s + (exposure.metadata.exposure_time_s or 0.0)
+
     def exposures(self) -> list[ExposureSummary]:
         """Return the summaries of the exposures that started in the span."""
         # Add a day on each side, because a site's observing day may begin at any hour.
@@ -137,6 +149,9 @@ def run_analysis(task: AnalysisTask) -> AnalysisAnswer:
         products.put(plots[name], encode_figure(figure, dpi=110), content_type="image/png")
     for name, columns in report.tables.items():
         products.put(tables[name], _to_csv(columns), content_type="text/csv")
+    if span.telemetry_lines:
+        copy = compress_lines(span.telemetry_lines)
+        products.put(name_copy_of_analysis(task.camera, task.request_id), copy, content_type="application/gzip")
     numbers = {name: _convert_number(name, value) for name, value in report.numbers.items()}
     text = " ".join((*span.warnings.values(), report.text))
     return AnalysisAnswer(text=text[:MAX_REPORT_TEXT_LENGTH], numbers=numbers, plots=plots, tables=tables)

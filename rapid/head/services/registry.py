@@ -13,6 +13,7 @@ from rapid.head.services.failures import FailureRecorder
 from rapid.head.services.gaia_fields import GaiaPrefetcher
 from rapid.head.services.notifications import ForwardedNotifications
 from rapid.head.services.protocol import LeaderService
+from rapid.head.services.scheduled_analyses import ScheduledAnalyses
 from rapid.head.services.waiting_nights import WaitingNightsService
 from rapid.head.services.worker_judge import WorkerJudge
 
@@ -29,6 +30,7 @@ SERVICES: tuple[type[LeaderService], ...] = (
     ForwardedNotifications,
     GaiaPrefetcher,
     AnalysisCheck,
+    ScheduledAnalyses,
     NewCalibReader,
     LostCalibReplacer,
     CalibBuilder,

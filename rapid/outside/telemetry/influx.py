@@ -1,9 +1,10 @@
 """Read telemetry from InfluxDB through the InfluxQL query API of version 1, which version 2 also offers."""
 
+import math
 import operator
 from collections.abc import Mapping, Sequence
 from datetime import UTC, datetime, timedelta
-from typing import Annotated, Any, NamedTuple
+from typing import Annotated, NamedTuple
 from urllib.parse import urlencode
 
 import numpy as np
@@ -15,12 +16,12 @@ from payloads.mount.metrics import AxisSamples, HexapodSamples, hexapod_travel_m
 from rapid.base.http.http_client import HttpClient
 from rapid.base.text.plurals import pluralize
 from rapid.base.text.validation_errors import format_first_error
-from rapid.config import read_table
 from rapid.definitions.exposure.times import leap_seconds
 from rapid.definitions.telemetry import SampleFilter, SeriesName, SeriesStatistic
 from rapid.errors import RapidError, Retry
 from rapid.outside.telemetry.axis_rows import axis_fields, axis_samples
 from rapid.outside.telemetry.models import AxisSeries, HexapodSeries, LoopSeries, TelemetryConfig, TimeScale
+from rapid.outside.telemetry.point_files import format_point
 from rapid.redaction import describe_server
 from rapid.stores.results.models import Scalar
 
@@ -76,10 +77,17 @@ def to_database_timestamp_ns(moment: datetime, scale: TimeScale) -> int:
 
 
 class TelemetryReader:
-    """Reads from one InfluxDB. Methods block, and raise `TelemetryError` if it is unavailable or refuses the query."""
+    """Reads from one InfluxDB. Methods block, and raise `TelemetryError` if it is unavailable or refuses the query.
+
+    Attributes
+    ----------
+    copied_lines
+        If a caller sets this to a list, the samples that are read are added to it in the line protocol, for recordings.
+    """
 
     def __init__(self, config: TelemetryConfig, *, read_s: float | None = None) -> None:
         self.config = config
+        self.copied_lines: list[str] | None = None
         self._http = HttpClient(connect_s=config.timeout_s, read_s=read_s or config.timeout_s)
 
     def samples(
@@ -92,12 +100,28 @@ class TelemetryReader:
         where: SampleFilter | None = None,
     ) -> NDArray[np.float64]:
         """Return the samples in which the first field is set. Row 0 has the times since ``begin`` [s]; then one row per field."""
+        samples = self._read_samples(measurement, fields, begin, end, where or {})
+        for time_s, *values in samples.T.tolist() if self.copied_lines is not None else ():
+            self._copy(measurement, where or {}, dict(zip(fields, values, strict=True)), begin, time_s)
+        return samples
+
+    def _copy(
+        self, measurement: str, where: SampleFilter, values: Mapping[str, float], begin: datetime, time_s: float
+    ) -> None:
+        finite = {name: value for name, value in values.items() if math.isfinite(value)}
+        if self.copied_lines is not None and finite:
+            time_ns = to_database_timestamp_ns(begin, self.config.time_scale) + round(time_s * 1e9)
+            self.copied_lines.append(format_point(measurement, where, finite, time_ns))
+
+    def _read_samples(
+        self, measurement: str, fields: Sequence[str], begin: datetime, end: datetime, where: SampleFilter
+    ) -> NDArray[np.float64]:
         first_ns, last_ns = (to_database_timestamp_ns(moment, self.config.time_scale) for moment in (begin, end))
         columns, page_start_ns, pages = ", ".join(map(_quote, fields)), first_ns, []
         n_rows = 0
         while n_rows < MAX_SAMPLES:
             (series,) = self._query(
-                [f"{_select(columns, measurement, page_start_ns, last_ns, where or {})} LIMIT {PAGE_SIZE}"]
+                [f"{_select(columns, measurement, page_start_ns, last_ns, where)} LIMIT {PAGE_SIZE}"]
             )
             rows = series.values
             try:
@@ -174,7 +198,10 @@ class TelemetryReader:
     def loop_state(self, loop: LoopSeries, moment: datetime) -> str | None:
         """Return the state of the active optics at a moment; None if it has not been announced for a day."""
         series = SeriesStatistic(measurement=loop.measurement, field=loop.field, last_s=86_400, statistic="last")
-        return loop.describe(self.statistics(series, [moment])[0])
+        (state,) = self.statistics(series, [moment])
+        if isinstance(state, int | float):
+            self._copy(loop.measurement, {}, {loop.field: state}, moment, 0.0)
+        return loop.describe(state)
 
     def read(self, axis: AxisSeries, begin: datetime, end: datetime) -> AxisSamples:
         """Return the samples of an axis during an exposure. Raises `TelemetryError` if they do not cover it yet."""
@@ -219,13 +246,6 @@ class TelemetryReader:
         if len(parsed.results) != len(statements):
             raise TelemetryError(f"{server} gave a response that does not fit the query")
         return [result.series for result in parsed.results]
-
-
-def open_telemetry(setting: Mapping[str, Any], *, read_s: float | None = None) -> TelemetryReader:
-    """Return a reader for the setting ``telemetry``; raises `TelemetryError` if it is not set."""
-    if not setting:
-        raise TelemetryError("there is no telemetry archive: set RAPID_TELEMETRY")
-    return TelemetryReader(read_table(TelemetryConfig, setting, field="telemetry"), read_s=read_s)
 
 
 class MountTelemetry(NamedTuple):

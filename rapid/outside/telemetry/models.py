@@ -124,7 +124,10 @@ def _defaults_for(name: str) -> dict[str, Any] | None:
 class TelemetryConfig(FrozenModel):
     """An InfluxDB with the telemetry of a mount. The defaults describe LSSTCam on the Simonyi Survey Telescope."""
 
-    url: str = Field(pattern=r"^https?://", description="http://host:8086")
+    url: str = Field(
+        pattern=r"^(https?://|/)",
+        description="http://host:8086, or the absolute path of a folder of files in the line protocol.",
+    )
     database: str = Field(default="efd", min_length=1, description="Name of the database.")
     user: str = Field(default="", description="User name; no login if empty.")
     password: SecretStr | None = Field(default=None, description="Password of that user.")
@@ -146,7 +149,7 @@ class TelemetryConfig(FrozenModel):
     max_gap_s: float = Field(default=2.0, gt=0, description="Maximum gap between samples, also at start and end [s].")
     timeout_s: float = Field(default=5.0, gt=0, le=60, description="Timeout of one query [s].")
     retry_s: float = Field(default=5.0, gt=0, description="Time between two queries for one exposure [s].")
-    give_up_s: float = Field(default=120.0, gt=0, description="Time for which missing telemetry is retried [s].")
+    give_up_s: float = Field(default=120.0, ge=0, description="Time for which missing telemetry is retried [s].")
 
     @property
     def axes(self) -> dict[str, AxisSeries]:
@@ -159,6 +162,11 @@ class TelemetryConfig(FrozenModel):
         """The hexapods that the telescope has, by name."""
         hexapods = {"camera_hexapod": self.camera_hexapod, "m2_hexapod": self.m2_hexapod}
         return drop_none(hexapods)
+
+    @property
+    def is_folder(self) -> bool:
+        """Whether files stand in for the database."""
+        return self.url.startswith("/")
 
     def for_camera(self, camera: str) -> "TelemetryConfig | None":
         """Return the settings with the defaults of a camera's own telescope; None if its mount is unknown.

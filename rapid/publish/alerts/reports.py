@@ -14,14 +14,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from rapid.alerts.messages import ReportMessage
-from rapid.alerts.receivers import Receiver
-from rapid.base.runtime.threads import in_thread
-from rapid.base.text.name_lists import join_reasons
-from rapid.definitions.camera.models import Camera
-from rapid.definitions.exposure.times import as_utc
-from rapid.errors import StoreError
-from rapid.publish.alerts.attempt import call_channel
-from rapid.publish.alerts.night_end import (
+from rapid.alerts.night_end import (
     QUIET_TIME,
     SEND_WINDOW,
     find_natural_end,
@@ -30,6 +23,14 @@ from rapid.publish.alerts.night_end import (
     needs_correction,
     was_ended_by_observers,
 )
+from rapid.alerts.receivers import Receiver
+from rapid.base.runtime.threads import in_thread
+from rapid.base.text.name_lists import join_reasons
+from rapid.definitions.camera.models import Camera
+from rapid.definitions.exposure.times import as_utc
+from rapid.definitions.pipeline.store import default_pipeline_registry
+from rapid.errors import StoreError
+from rapid.publish.alerts.attempt import call_channel
 from rapid.publish.alerts.stored_messages import (
     MAX_FAILURES,
     SHUTDOWN_WAIT_S,
@@ -47,6 +48,7 @@ from rapid.stores.results.due import DueStore, NightKey
 from rapid.stores.results.due_jobs import DueJobStore, DueReason
 from rapid.stores.results.night import iter_summaries
 from rapid.stores.results.raw_contents import EnqueuedRawStore
+from rapid.stores.results.scheduled_analyses import ScheduledAnalysisStore
 from rapid.stores.results.store import ResultsStore
 
 if TYPE_CHECKING:
@@ -106,12 +108,16 @@ class EndedNights:
         )
 
     def _has_backlog(self, day_obs: int) -> bool:
-        """Return whether an exposure of a night has no summary yet, or may be processed again."""
+        """Return whether an exposure of a night has no summary yet or may be processed again, or an analysis is to come."""
         camera, engine = self.camera.name, self._results.engine
         enqueued = {
             exposure for exposure, raws in EnqueuedRawStore(engine).of_night(camera, day_obs).items() if raws.pipelines
         }
         if not enqueued <= self._results.exposures_of_night(camera, day_obs):
+            return True
+        runs = ScheduledAnalysisStore(engine).list_runs(camera, day_obs)
+        finished = {run.name for run in runs if run.is_final} - {run.name for run in runs if run.is_open}
+        if any(one.report and one.name not in finished for one in default_pipeline_registry().analyses):
             return True
         # The mark of a new summary stays until its afterburner has run, which changes no grade.
         marks = (mark for mark in DueJobStore(engine).list_due(camera) if mark.reason is not DueReason.SUMMARY)
@@ -151,9 +157,8 @@ class EndedNights:
         self, day_obs: int, receiver: Receiver, replaced: SentReport | None
     ) -> tuple[ReportMessage, NightTotals]:
         """Return the message with a night's report, which may replace an earlier one, and its totals."""
-        from rapid.reports.page import render_report  # as above
+        from rapid.reports.page import IllustratedReport, render_reports  # as above
         from rapid.reports.text import describe_report
-        from rapid.reports.thumbnails import make_thumbnails
 
         name, report = self.camera.name, self._make_report(day_obs)
         totals, identity = _extract_totals(report), f"report {name} {day_obs} {receiver.key}"
@@ -172,9 +177,7 @@ class EndedNights:
             subject=subject,
             summary=" ".join([*report.sentences, *report.list_warnings()]),
             text=describe_report(report),
-            html=render_report(
-                report, link_to=self._display_url, pictures=make_thumbnails(report, self._open_products())
-            ),
+            html=render_reports([IllustratedReport.read(report, self._open_products())], link_to=self._display_url),
             url=self._display_url and f"{self._display_url}/night/{day_obs}/report",
         )
         return message, totals

@@ -10,8 +10,9 @@ from rapid.base.text.site_files import read_yaml
 from rapid.base.text.typed_values import find_misreading
 from rapid.base.text.validation_errors import format_first_error
 from rapid.definitions.metrics import metric_catalogue, metric_name_in_summary
+from rapid.definitions.pipeline.store import default_pipeline_registry
 from rapid.errors import ConfigurationError
-from rapid.publish.rubintv.models import RubinTVConfig
+from rapid.publish.rubintv.models import ChannelSpec, RubinTVConfig
 
 PACKAGED_FILE = "rubintv.yaml"
 MEASURED_PLACEHOLDER = "measured"
@@ -46,9 +47,18 @@ def load_catalogue(camera: str, file: Path | None = None) -> RubinTVConfig:
     if misreading := find_misreading(RubinTVConfig, entry):
         raise ConfigurationError(name, f"camera {camera}, {misreading.field}: {misreading.reason}")
     try:
-        return RubinTVConfig.model_validate({**entry, "columns": _expand_measured(document.get("columns") or {})})
+        config = RubinTVConfig.model_validate({**entry, "columns": _expand_measured(document.get("columns") or {})})
     except ValidationError as error:
         raise ConfigurationError(name, f"camera {camera}, {format_first_error(error)}") from error
+    return _add_channels_of_steps(config)
+
+
+def _add_channels_of_steps(config: RubinTVConfig) -> RubinTVConfig:
+    """Give the first camera the channels that focal-plane steps name. A step replaces the picture of an existing one."""
+    steps = (step for pipeline in default_pipeline_registry().pipelines for step in pipeline.gather)
+    channels = {step.rubintv_channel: ChannelSpec(products=(step.step,)) for step in steps if step.rubintv_channel}
+    cameras = [one.model_copy(update={"channels": one.channels | channels}) for one in config.cameras[:1]]
+    return config.model_copy(update={"cameras": (*cameras, *config.cameras[1:])})
 
 
 def _expand_measured(groups: dict[str, Any]) -> dict[str, Any]:

@@ -10,7 +10,7 @@ from typing import TypeVar
 
 from rapid.base.runtime.mappings import drop_keys, select_keys
 from rapid.errors import RapidError, Retry
-from rapid.stores.results.models import AfterburnerProvenance, DetectorResult, Provenance
+from rapid.stores.results.models import AfterburnerProvenance, DetectorResult, Provenance, Scalar
 
 T = TypeVar("T")
 
@@ -86,6 +86,7 @@ def join_results(base: DetectorResult, after: DetectorResult) -> DetectorResult:
         payloads=afterburner_provenance.payloads,
         settings=afterburner_provenance.settings,
         packages=afterburner_provenance.packages,
+        read_results=afterburner_provenance.read_results,
         metrics=sorted(after.metrics),
         amp_metrics=amp_metrics,
         products=sorted(after.products),
@@ -146,6 +147,19 @@ def without_afterburner(result: DetectorResult) -> DetectorResult:
             "provenance": result.provenance.model_copy(update={"afterburner": None}),
         }
     )
+
+
+def with_step_metrics(result: DetectorResult, values: Mapping[str, Scalar]) -> DetectorResult:
+    """Return a result with the values that a focal-plane step has for its detector."""
+    names = sorted({*result.provenance.step_metrics, *values})
+    provenance = result.provenance.model_copy(update={"step_metrics": names})
+    return result.model_copy(update={"metrics": {**result.metrics, **values}, "provenance": provenance})
+
+
+def without_step_metrics(result: DetectorResult) -> DetectorResult:
+    """Return a result without the values of focal-plane steps."""
+    names = result.provenance.step_metrics
+    return result.model_copy(update={"metrics": drop_keys(result.metrics, names)}) if names else result
 
 
 def _refuse_duplicates(item_kind: str, existing: Mapping[str, object], new: Mapping[str, object]) -> None:

@@ -1,6 +1,6 @@
 """The results of single detectors in the results store."""
 
-from collections.abc import Collection, Iterable, Iterator
+from collections.abc import Collection, Iterable, Iterator, Mapping
 from contextlib import contextmanager
 from functools import cache
 from typing import Any
@@ -8,8 +8,9 @@ from typing import Any
 import sqlalchemy as sa
 
 from rapid.base.runtime.mappings import drop_keys, drop_none
+from rapid.documents import Scalar
 from rapid.stores.results import schema
-from rapid.stores.results.afterburner import OutdatedError, join_results, keep_joined
+from rapid.stores.results.afterburner import OutdatedError, join_results, keep_joined, with_step_metrics
 from rapid.stores.results.calib_uses import record_result_uses
 from rapid.stores.results.damaged_rows import read_results
 from rapid.stores.results.due_jobs import mark_result
@@ -98,6 +99,14 @@ class DetectorResultStore(SqlStore):
             joined = join_results(stored, after)
             self._write_result(connection, joined)
         return joined
+
+    def put_step_metrics(self, summary: ExposureSummary, values: Mapping[int, Mapping[str, Scalar]]) -> None:
+        """Add the values of a focal-plane step to the results of a summary, by detector, in one transaction."""
+        with self._begin_result() as connection:
+            for detector in sorted(values):
+                rows = connection.execute(_LOCK_RESULT, identify_batch(summary) | {"detector": detector}).fetchall()
+                for stored in read_results(rows):
+                    self._write_result(connection, with_step_metrics(stored, values[detector]))
 
     @contextmanager
     def _begin_result(self) -> Iterator[sa.Connection]:

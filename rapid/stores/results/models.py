@@ -52,6 +52,9 @@ SET_ASIDE_KEY = "set_aside"
 had been measured. Their results stay in the store, so that the exclusion can be undone without their raws."""
 
 
+READ_RESULTS = "The other results that it has read, as EXPOSURE/DETECTOR, each with a checksum of its inputs."
+
+
 def _record_of_inputs(default_factory: Any, description: str) -> Any:
     """Return a field of a provenance that is not stored while it is empty."""
     return Field(default_factory=default_factory, exclude_if=lambda value: not value, description=description)
@@ -85,6 +88,7 @@ class AfterburnerProvenance(_CodeProvenance):
     amp_metrics: list[str] = Field(default_factory=list, description="Metrics of amps that it added.")
     products: list[str] = Field(default_factory=list, description="Products that it added, by kind.")
     timings: list[str] = Field(default_factory=list, description="Timings that it added.")
+    read_results: dict[str, str] = _record_of_inputs(dict, READ_RESULTS)
     host: str = ""
     finished_at: datetime | None = Field(default=None, description="UTC.")
 
@@ -96,6 +100,8 @@ class Provenance(_CodeProvenance):
     calibs: dict[str, str] = Field(default_factory=dict, description="Calib ids used, by kind.")
     excluded_amps: list[str] = _record_of_inputs(list, "The amplifiers that an exclusion has masked.")
     failed_steps: dict[str, str] = _record_of_inputs(dict, "The error of each optional step whose output it lacks.")
+    read_results: dict[str, str] = _record_of_inputs(dict, READ_RESULTS)
+    step_metrics: list[str] = _record_of_inputs(list, "The metrics that focal-plane steps have added.")
     raw: str = Field(description="URI of the raw.")
     raw_sha256: str = Field(description="Checksum of the raw's bytes.")
     inputs: list[int] = Field(default_factory=list, description="Exposures combined, for a build.")

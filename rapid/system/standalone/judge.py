@@ -19,11 +19,8 @@ from rapid.definitions.exposure.models import ImageType
 from rapid.definitions.pipeline.store import default_pipeline_registry, name_built_calib
 from rapid.errors import RapidError
 from rapid.gather.decide import summarise
-from rapid.gather.seeing_monitor import SeeingMonitor
-from rapid.gather.steps import list_pairing_steps, list_summary_steps
+from rapid.gather.steps import FocalPlaneSteps
 from rapid.gather.summary_maker import SummaryMaker
-from rapid.gather.visit_pipeline import VisitPipelineStep
-from rapid.gather.wavefront import WavefrontStep
 from rapid.head.calibs.build_inputs import find_blocking_reason
 from rapid.head.calibs.decide import choose_builds
 from rapid.head.calibs.planner import BuildPlanner
@@ -51,6 +48,7 @@ from rapid.system.standalone.exposures import FileExposure, FileProblem
 from rapid.system.standalone.job_cache import CALIBS_FOLDER, PRODUCTS_FOLDER, JobCache, count_new_jobs
 from rapid.system.standalone.observers import ObserversWord
 from rapid.system.standalone.reporting import CalibNotes, HindsightReporter, ResultCallbacks, UnjudgedExposure
+from rapid.system.step_site import make_step_site
 from rapid.system.worker_count import count_default_workers
 from rapid.worker.messages import ChildSettings
 
@@ -109,13 +107,6 @@ async def judge_exposures(
         sky_search="wait" if solves else "never",  # In the background, a verdict would depend on chance.
     )
 
-    monitor = SeeingMonitor(settings.seeing_monitor)
-    monitor.check()
-    monitor.read()
-    visits = VisitPipelineStep(child_settings.products_url, memory_mb=settings.visit_memory_mb)
-    wavefront = WavefrontStep(budget_s=settings.wavefront_budget_s, n_pairs=settings.wavefront_pairs)
-    steps = list_summary_steps(monitor=monitor, thresholds=child_settings.thresholds, visits=visits)
-
     n_workers = n_workers or count_default_workers(camera)
     batches = plan.list_batches(exposures)
     n_jobs = count_new_jobs(cache, setup_key, batches) if cache else sum(len(batch.raws) for batch in batches)
@@ -123,11 +114,13 @@ async def judge_exposures(
     end_startup()
     with open_results(child_settings.results_url) as results:
         products = open_products(child_settings.products_url)
+        stores = {"results": child_settings.results_url, "products": child_settings.products_url}
+        site = make_step_site(settings, **stores, camera=camera.name, is_live=False)
+        steps = FocalPlaneSteps(default_pipeline_registry(), site)
         summary_maker = SummaryMaker(
             results,
             products,
-            steps=steps,
-            pairing_steps=list_pairing_steps(wavefront),
+            steps_of=steps,
             requirements=check_requirements(settings),
             draws_mosaics=False,
             defers_verdicts=True,
@@ -142,7 +135,7 @@ async def judge_exposures(
                 await processor.run(builds_calibs=settings.build_calibs)
         finally:
             await pool.close()
-            await visits.close()
+            await steps.close()
             if cache:
                 cache.trim()
             hindsight.finish()

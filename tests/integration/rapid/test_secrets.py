@@ -37,7 +37,7 @@ from rapid.outside.gaia.cache import GaiaCache
 from rapid.outside.kafka.models import parse_kafka
 from rapid.outside.kafka.subscription import Subscription
 from rapid.outside.kafka.values import ValueDecoder
-from rapid.outside.telemetry.influx import open_telemetry
+from rapid.outside.telemetry.reader import open_telemetry
 from rapid.publish.consdb import ConsDBClient
 from rapid.publish.messages import OutboxMessage
 from rapid.stores.alerts.models import AlertCondition

@@ -39,7 +39,8 @@ from rapid.outside.gaia.cache import GaiaCache
 from rapid.outside.kafka.models import KafkaConfig
 from rapid.outside.kafka.subscription import Subscription
 from rapid.outside.kafka.values import ValueDecoder
-from rapid.outside.telemetry.influx import TelemetryError, open_telemetry
+from rapid.outside.telemetry.influx import TelemetryError
+from rapid.outside.telemetry.reader import open_telemetry
 from rapid.publish import delivery
 from rapid.publish.active_optics import ActiveOpticsDestination
 from rapid.publish.alerts import compose

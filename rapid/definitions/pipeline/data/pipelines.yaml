@@ -138,3 +138,13 @@ rules:
     header:
       FILTER: [{like: "*holo*"}, {like: "*ronchi*"}, {like: "*lpmm*"}]
   - {pipeline: quicklook}
+
+# The focal-plane steps of all pipelines. Each passes over the summaries that it has nothing to add to.
+gather:
+  - {step: donut_pair, after_verdict: false}
+  - {step: joint_wavefront, after_verdict: false}
+  - {step: seeing_monitor, after_verdict: false}
+  - {step: focus_sweep, after_verdict: false}
+  - {step: guiders, after_verdict: false}
+  - {step: verification, after_verdict: false}
+  - {step: visit_pipeline, after_verdict: false}

@@ -7,7 +7,9 @@ from alembic import op
 
 from rapid.stores.results.migrations.progress import Conversion
 
-ADDED_FIELDS = frozenset({"settings", "packages", "excluded_amps", "failed_steps", "read_results", "code"})
+ADDED_FIELDS = frozenset(
+    {"settings", "packages", "excluded_amps", "failed_steps", "read_results", "step_metrics", "code"}
+)
 VERDICT_FIELDS = frozenset({"judgement", "reason", "advice", "since", "causes", "checks", "not_measured"})
 
 

@@ -4,6 +4,7 @@ import json
 import os
 import threading
 from concurrent.futures import ThreadPoolExecutor
+from functools import partial
 
 import numpy as np
 import pytest
@@ -17,7 +18,7 @@ from rapid.definitions.camera.store import load_camera
 from rapid.errors import PayloadRetryError
 from rapid.gather.plot_messages import PlotTask
 from rapid.gather.plot_process import PlotMaker
-from rapid.gather.summary_maker import SummaryMaker
+from rapid.gather.summary_maker import StageSteps, SummaryMaker
 from rapid.gather.sweep import add_donut_pair
 from rapid.gather.wavefront import WavefrontStep, choose_partner, corner_sites, find_later_partners, pair_sites
 from rapid.job_queue.models import BatchKey
@@ -197,7 +198,10 @@ def test_the_wavefront_of_a_pair_is_stored_with_the_later_exposure(night, order)
 @pytest.mark.slow("a joint fit in a process of its own")
 def test_a_pair_whose_halves_are_gathered_at_the_same_time_gets_its_wavefront(night):
     have_looked = threading.Barrier(2, timeout=TIMEOUT_S)
-    steps = {"pairing_steps": (add_donut_pair, WavefrontStep()), "steps": (lambda *_: have_looked.wait(),)}
+    pairing_steps = partial(add_donut_pair), WavefrontStep()
+    for step in pairing_steps:
+        step.combines_pairs = True
+    steps = {"steps_of": lambda _: StageSteps(pairing_steps), "steps": (lambda *_: have_looked.wait(),)}
 
     def gather(seq_num: int, z_mm: float) -> ExposureSummary:
         metrics = {"n_wavefronts": 1, "donut_diameter_px": 130.0}

@@ -2,9 +2,7 @@
 
 import pytest
 
-from rapid.base.runtime.plugins import list_entry_points
 from rapid.errors import StoreError
-from rapid.gather.plugin_steps import load_plugin_steps
 from tests.support.gather.gather_steps import JOB
 from tests.support.gather.gather_steps import make_gatherer as make_gatherer
 
@@ -32,17 +30,3 @@ def test_a_failed_step_leaves_a_note_and_the_others_still_run(make_gatherer):
 def test_a_transient_error_fails_the_whole_gather(make_gatherer):
     with pytest.raises(StoreError, match="away"):
         make_gatherer(raise_transient_error, add_metric).make_summary(JOB)
-
-
-def test_a_plugin_step_that_cannot_be_imported_is_skipped(tmp_path, monkeypatch):
-    info = tmp_path / "theirs-1.dist-info"
-    info.mkdir()
-    (info / "METADATA").write_text("Metadata-Version: 2.1\nName: theirs\nVersion: 1\n")
-    (info / "entry_points.txt").write_text("[rapid.gather_steps]\ngood = their_steps:step\nbad = no_such_module:step\n")
-    (tmp_path / "their_steps.py").write_text("def step(summary, results, products):\n    pass\n")
-    monkeypatch.syspath_prepend(str(tmp_path))
-    list_entry_points.cache_clear()
-    try:
-        assert [step.step.__module__ for step in load_plugin_steps()] == ["their_steps"]
-    finally:
-        list_entry_points.cache_clear()

@@ -5,7 +5,6 @@ import sys
 import threading
 from types import SimpleNamespace
 
-import numpy as np
 import pytest
 
 from rapid.alerts.receivers import read_receiver
@@ -13,15 +12,11 @@ from rapid.base.runtime import guard, plugins
 from rapid.base.runtime.progress import list_reports
 from rapid.coordination.health.findings import list_findings
 from rapid.definitions.exposure.formats import load_format, read_guarded
-from rapid.errors import PayloadError, RapidError, Store, StoreError
-from rapid.gather.plugin_steps import PluginStep, load_plugin_steps
+from rapid.definitions.pipeline.step_registry import load_step
+from rapid.errors import RapidError, StoreError
 from rapid.head.services.analysis_check import _try_import
 from rapid.publish.alerts.attempt import call_channel
 from rapid.system.publish_parts import REAL_PARTS
-from tests.support.gather.gather_steps import (
-    JOB,
-    make_gatherer,  # noqa: F401 - a fixture
-)
 from tests.support.raws import make_raw
 from tests.support.site_plugins import ENTRY_POINTS, install_site_package
 from tests.support.waiting import wait_until
@@ -54,22 +49,6 @@ def describe_findings() -> str:
     return " ".join(finding.text for finding in list_findings(None, reports))
 
 
-@pytest.mark.parametrize("fault", REASONS)
-def test_a_failing_step_leaves_a_note_and_a_finding(site, make_gatherer, fault):  # noqa: F811
-    gatherer = make_gatherer(*load_plugin_steps())
-    (site / "step.fault").write_text(fault)
-    metrics = gatherer.make_summary(JOB).metrics
-    assert "n_rings" not in metrics
-    for text in (metrics["count_rings_note"], describe_findings()):
-        assert "gather step rings" in text
-        assert REASONS[fault] in text
-
-    (site / "step.fault").unlink()
-    metrics = gatherer.make_summary(JOB.model_copy(update={"version": 2})).metrics
-    assert (metrics["n_rings"], type(metrics["n_rings"])) == (3, int)
-    assert "gather step rings" not in describe_findings()
-
-
 def make_call(kind):
     if kind == "destination":
         destination = REAL_PARTS.make_plugin("archive")
@@ -92,49 +71,34 @@ def test_a_failing_call_raises_an_error_that_is_retried(site, kind, fault):
     call()
 
 
-@pytest.mark.parametrize(
-    ("change", "reason"),
-    [
-        (lambda summary: summary.metrics.update(radii=[1, 2]), "the metric radii"),
-        (lambda summary: summary.products.update(plot=np.zeros(3)), "cannot be stored"),
-        (lambda summary: setattr(summary, "metrics", None), "cannot be stored"),
-    ],
-)
-def test_a_step_cannot_make_its_summary_unreadable(make_gatherer, change, reason):  # noqa: F811
-    summary = make_gatherer().make_summary(JOB)
-    before = summary.model_copy(deep=True)
-    with pytest.raises(PayloadError, match=f"gather step odd.*{reason}"):
-        PluginStep("odd", lambda draft, *_: change(draft))(summary, None, None)
-    assert summary == before
-
-
-@pytest.mark.parametrize("facts", [{}, {"store": Store.PRODUCTS}])
-def test_the_error_of_a_step_is_the_fault_of_that_step_whatever_it_claims(make_gatherer, facts):  # noqa: F811
-    def step(*_):
-        raise StoreError("it is away", **facts)
-
-    with pytest.raises(PayloadError, match="gather step odd"):
-        PluginStep("odd", step)(make_gatherer().make_summary(JOB), None, None)
-
-
-def test_an_endless_loop_is_ended_and_then_tried_less_often():
-    endless_guard, threads = guard.Guard("step", SimpleNamespace(time_limit_s=0.2)), []
+def test_a_plugin_is_not_called_again_while_a_late_call_keeps_computing(monkeypatch):
+    monkeypatch.setattr(guard, "MAX_IDLE_CPU_S", 0.0)
+    monkeypatch.setattr(guard, "PAUSE_S", 0.0)
+    spinning_guard, stop = guard.Guard("format", SimpleNamespace(time_limit_s=0.1)), threading.Event()
 
     def spin():
-        threads.append(threading.current_thread())
-        while True:
+        while not stop.is_set():
             pass
 
-    for _ in range(guard.MAX_TIMEOUTS + 2):
+    def try_call():
+        try:
+            return spinning_guard.call(lambda: "called")
+        except RapidError as error:
+            return error.message
+
+    try:
         with pytest.raises(RapidError, match="time limit"):
-            endless_guard.call(spin)
-    wait_until(lambda: not any(thread.is_alive() for thread in threads), "the end of the loops")
-    assert len(threads) <= guard.MAX_TIMEOUTS
+            spinning_guard.call(spin)
+        wait_until(lambda: "still computing" in try_call(), "the refusal", interval_s=0.1)
+    finally:
+        stop.set()
+    wait_until(lambda: try_call() == "called", "the next call")
 
 
 def test_plugins_that_cannot_be_imported_are_findings(site):
     (site / "site_package.py").write_text("raise SystemExit('no licence')")
-    assert load_plugin_steps() == ()
+    with pytest.raises(RapidError, match="no licence"):
+        load_step("rings")
     with pytest.raises(StoreError, match="no licence"):
         read_receiver({"pager": "555", "tone": "loud"}).send(None)
     assert "The gather step rings does not work" in describe_findings()

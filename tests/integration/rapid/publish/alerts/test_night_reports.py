@@ -4,8 +4,8 @@ from datetime import UTC, datetime, timedelta
 
 import pytest
 
+from rapid.alerts.night_end import needs_correction
 from rapid.errors import ConfigurationError
-from rapid.publish.alerts.night_end import needs_correction
 from rapid.stores.alerts.night_state import NightState, NightStateChange, NightStateStore
 from rapid.stores.alerts.sent_reports import NightTotals, SentReport
 from rapid.stores.results.raw_contents import EnqueuedRaws, EnqueuedRawStore

@@ -12,7 +12,7 @@ from rapid.alerts.exposures import AlertExposure, NewestExposures
 from rapid.alerts.past import try_rules
 from rapid.alerts.rules import SystemValue, tolerance_rules
 from rapid.errors import ConfigurationError
-from rapid.outside.telemetry.influx import open_telemetry
+from rapid.outside.telemetry.reader import open_telemetry
 from rapid.stores.alerts.models import Reading
 from rapid.stores.alerts.store import AlertStore
 from tests.support.alerts.receivers import CAMERA, EXAMPLE_RULES, START, make_judged_summary

@@ -1,0 +1,140 @@
+"""The focal-plane steps of this package. They are registered and listed like those of a site."""
+
+from payloads.plugin import PayloadConfig
+from rapid.gather.focal_plane import FocalPlane, StepSite
+from rapid.gather.guiders import add_guider_metrics
+from rapid.gather.seeing_monitor import SeeingMonitor
+from rapid.gather.summary_maker import SummaryStep
+from rapid.gather.sweep import add_donut_pair, add_focus_sweep
+from rapid.gather.verification import VerificationStep
+from rapid.gather.visit_pipeline import VisitPipelineStep
+from rapid.gather.warm_process import WarmProcess
+from rapid.gather.wavefront import FIT_MODULE, WavefrontStep, expects_wavefronts
+
+
+class _PackagedStep:
+    """A step that has no settings but those of the site."""
+
+    version, Config = "1", PayloadConfig
+
+    def __init__(self, config: PayloadConfig) -> None:
+        self.config = config
+
+    @property
+    def _add(self) -> SummaryStep:
+        raise NotImplementedError
+
+    def run(self, plane: FocalPlane) -> None:
+        """Add to the summary, if it is of a kind that this step is for."""
+        self._add(plane.summary, plane.results_store, plane.products_store)
+
+
+class DonutPair(_PackagedStep):
+    """Measures the focus offset from the two sides of focus."""
+
+    name, combines_pairs = "donut_pair", True
+
+    @property
+    def _add(self) -> SummaryStep:
+        return add_donut_pair
+
+
+class JointWavefront(_PackagedStep):
+    """Fits the wavefront to pairs of donuts."""
+
+    name, combines_pairs = "joint_wavefront", True
+
+    def start(self, site: StepSite) -> None:
+        """Start the process of the fits early, if the active optics will wait for them."""
+        self._process = WarmProcess(FIT_MODULE) if site.is_live else None
+        self._fit = WavefrontStep(budget_s=site.wavefront_budget_s, n_pairs=site.wavefront_pairs, process=self._process)
+        if self._process and expects_wavefronts(site.camera):
+            self._process.start()
+
+    @property
+    def _add(self) -> SummaryStep:
+        return self._fit
+
+    def interrupt(self) -> None:
+        """End the running fits, so that other gathers take over their summaries."""
+        self._fit.stop()
+
+    async def close(self) -> None:
+        """End the process of the fits."""
+        if self._process:
+            await self._process.close()
+
+
+class Seeing(_PackagedStep):
+    """Adds the value of the site's seeing monitor."""
+
+    name = "seeing_monitor"
+
+    def start(self, site: StepSite) -> None:
+        """Read the monitor, continually or once."""
+        self._monitor = SeeingMonitor(site.seeing_monitor)
+        if site.is_live:
+            self._monitor.start()
+        else:
+            self._monitor.check()
+            self._monitor.read()
+
+    @property
+    def _add(self) -> SummaryStep:
+        return self._monitor
+
+    async def close(self) -> None:
+        """Stop reading."""
+        self._monitor.stop()
+
+
+class FocusSweep(_PackagedStep):
+    """Fits the best focus of a sweep."""
+
+    name = "focus_sweep"
+
+    @property
+    def _add(self) -> SummaryStep:
+        return add_focus_sweep
+
+
+class Guiders(_PackagedStep):
+    """Combines the measurements of the guide stars."""
+
+    name = "guiders"
+
+    @property
+    def _add(self) -> SummaryStep:
+        return add_guider_metrics
+
+
+class Verification(_PackagedStep):
+    """Combines the tests of a calibration exposure or of a master."""
+
+    name = "verification"
+
+    def start(self, site: StepSite) -> None:
+        """Take the site's thresholds."""
+        self._verify = VerificationStep(site.thresholds)
+
+    @property
+    def _add(self) -> SummaryStep:
+        return self._verify
+
+
+class VisitPipeline(_PackagedStep):
+    """Runs the tasks of the Science Pipelines that combine the detectors of a visit."""
+
+    name = "visit_pipeline"
+
+    def start(self, site: StepSite) -> None:
+        """Prepare the queues of the tasks."""
+        self._visits = VisitPipelineStep(site.products, memory_mb=site.visit_memory_mb)
+
+    @property
+    def _add(self) -> SummaryStep:
+        return self._visits
+
+    async def close(self) -> None:
+        """End the processes of the tasks."""
+        await self._visits.close()
