@@ -60,7 +60,7 @@ class RecordedFile(FrozenModel):
     raw_sha256: str = Field(description="Checksum of the raw as a worker reads it: one detector, unpacked.")
 
 
-TELEMETRY_FOLDER = "telemetry"
+TELEMETRY_FOLDER = "site/telemetry"
 """The folder of a replay that stands in for the telemetry database."""
 
 

@@ -148,7 +148,7 @@
   why: Every CCD is queued at once, so that no load can be shed.
   nights: [ocs_session]
 - name: the fan-out forgets what it has deferred
-  file: rapid/head/batch_specs.py
+  file: rapid/head/exposure_to_post.py
   find: "superseded=plan.superseded,"
   replace: ""
   why: Every CCD is queued at once, although the plan was right.
@@ -233,7 +233,7 @@
   nights: [saved_pattern]
 - name: the head drops the settings of a request
   file: rapid/head/requests/process_exposures.py
-  find: merge_config(exclusions.config_for(pipeline), self.spec.config)
-  replace: exclusions.config_for(pipeline)
+  find: "config=self.spec.config,"
+  replace: ""
   why: A script gets the usual results, and takes them for those of its settings.
   nights: [saved_pattern]

@@ -110,7 +110,7 @@ def user(tmp_path):
 
     (package.parent / "pyproject.toml").write_text(PROJECT)
     (package / "__init__.py").write_text(PAYLOAD)
-    examples = (block.text for block in read_blocks(ROOT / "docs/howto/payloads.md"))
+    examples = (block.text for block in read_blocks(ROOT / "docs/reference/pipelines.md"))
     (package / "plots.py").write_text(next(text for text in examples if "def plot_read_noise" in text))
     pipeline = {"name": "quicklook", "extends": "quicklook", "steps": [{"payload": "glow"}]}
     (package / "pipelines/quad.yaml").write_text(json.dumps({"pipelines": [pipeline]}))

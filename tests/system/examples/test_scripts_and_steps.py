@@ -53,10 +53,10 @@ def site(tmp_path_factory) -> Iterator[Installation]:
     metadata = site.folder / "packages/my_package-1.dist-info"
     metadata.mkdir(parents=True)
     (metadata / "METADATA").write_text("Metadata-Version: 2.1\nName: my-package\nVersion: 1\n")
-    groups = tomllib.loads(read_example("howto/payloads.md", "my_package:find"))["project"]["entry-points"]
+    groups = tomllib.loads(read_example("reference/pipelines.md", "my_package:find"))["project"]["entry-points"]
     ((group, entries),) = groups.items()
     (metadata / "entry_points.txt").write_text(f"[{group}]\nstep = {entries['noisiest_ccd']}\n")
-    (metadata.parent / "my_package.py").write_text(read_example("howto/payloads.md", "def find_noisiest_ccd"))
+    (metadata.parent / "my_package.py").write_text(read_example("reference/pipelines.md", "def find_noisiest_ccd"))
     site.environment["PYTHONPATH"] = str(metadata.parent)
     with site.running():
         yield site
