@@ -14,6 +14,7 @@ from rapid.coordination.requests.archive import RequestArchive
 from rapid.errors import BadRequestError
 from rapid.head.requests.analysis_messages import AnalysisSettings
 from rapid.outside.telemetry import influx as reading
+from rapid.outside.telemetry.reader import open_telemetry
 from tests.support.influx import serve_influx
 from tests.support.telemetry import WIND, write_mount, write_series
 from tests.support.waiting import TIMEOUT_S
@@ -95,7 +96,7 @@ async def test_the_wind_of_one_sensor_is_extended_by_its_trend(stage, lead, infl
 def test_long_series_are_read_in_pages_up_to_a_limit(influx, monkeypatch):
     monkeypatch.setattr(reading, "PAGE_SIZE", 100)
     monkeypatch.setattr(reading, "MAX_SAMPLES", 400)
-    reader, end = reading.open_telemetry({"url": influx.url}), BEGIN + timedelta(hours=1)
+    reader, end = open_telemetry({"url": influx.url}), BEGIN + timedelta(hours=1)
     assert reader.samples(WIND, ["speed"], BEGIN, end, where={"salIndex": 1})[0].tolist() == list(range(0, 1800, 5))
     assert reader.samples(WIND, ["speed"], BEGIN, end, where={"salIndex": "x' OR '1'='1"}).shape == (2, 0)
     with pytest.raises(reading.TelemetryError, match="choose a shorter range"):
