@@ -13,7 +13,7 @@ from rapid.coordination.requests.models import PROMPT
 from rapid.definitions.exposure.ids import exposure_id_to_day_obs
 from rapid.head.calibs.decide import SEQUENCE_TYPES, CalibSequence, choose_builds
 from rapid.head.calibs.outdated_masters import NightSequences, OutdatedMasters
-from rapid.head.calibs.planner import INPUTS_KEY, BuildNeed, BuildPlanner, make_build_key
+from rapid.head.calibs.planner import INPUTS_KEY, LIMITED_KEY, BuildNeed, BuildPlanner, make_build_key
 from rapid.head.due.attempts import ACTIVE_STATES
 from rapid.head.due.nights import MAX_NIGHTS, select_earlier_nights
 from rapid.head.services.protocol import LeaderContext, LeaderService, ServiceSettings
@@ -199,13 +199,14 @@ class CalibBuilder(LeaderService):
         stored, kept = await self._batches.load_stored(batch.key), set[int]()
         control = await asyncio.to_thread(self._planner.read_control, stored.summary) if stored.summary else {}
         if control.get(INPUTS_KEY) == sequence.signature:
-            kept = stored.results.keys() - need.late_calibs.keys()
+            kept = stored.results.keys() - need.late_calibs.keys() - need.list_freed_detectors(control)
         version = await self._job_queue.execute(remove_outdated_batch, batch.key, n_kept=len(kept))
+        limited = sorted(sequence.limited_detectors)
         repetition = {
             "raws": drop_keys(batch.raws, kept),
             "finished": stored.select_metrics(kept),
             "version": max(version, stored.version),
-            "control": need.control,
+            "control": need.control | ({LIMITED_KEY: limited} if limited else {}),
         }
         batch = batch.model_copy(update=repetition)
         await self._batches.enqueue(batch)

@@ -52,6 +52,8 @@ class CalibSequence:
         Whether its only exposure is a master that another program has combined.
     revisions
         The revision of each exposure's raws, with which its summary was made.
+    limited_detectors
+        The detectors that are excluded from some of its exposures, wholly or in part.
     ends_at
         If no header announces its length: the time from which no further exposure is expected [UTC].
     """
@@ -67,6 +69,7 @@ class CalibSequence:
     is_master: bool = False
     ends_at: datetime | None = None
     revisions: tuple[int, ...] = ()
+    limited_detectors: frozenset[int] = frozenset()
 
     def __post_init__(self) -> None:
         if not self.kind:

@@ -4,11 +4,12 @@ The head and `rapid judge` both use this, so that they build the same calibs. It
 use the job queue.
 """
 
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from datetime import datetime
 from typing import Any
 
+from rapid.base.runtime.iterables import group_by
 from rapid.definitions.calib_kinds import calib_kind
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.ids import exposure_id_to_day_obs
@@ -19,13 +20,17 @@ from rapid.head.calibs.decide import CalibSequence, find_grouped_sequences, has_
 from rapid.head.calibs.outdated_masters import list_revised_inputs
 from rapid.head.calibs.ungrouped_sequences import find_ungrouped_sequences
 from rapid.job_queue.models import PROMPT, BatchKey, BatchSpec, Priority
-from rapid.stores.results.models import ExposureSummary
+from rapid.stores.exclusions.decide import AMPS_KEY
+from rapid.stores.results.models import DetectorState, ExposureSummary
 from rapid.stores.results.raw_changes import REVISION_KEY
 from rapid.stores.results.raw_contents import EnqueuedRawStore
 from rapid.stores.results.store import ResultsStore
 
 INPUTS_KEY, LATE_CALIBS_KEY = "build_inputs", "late_calibs"
 """The entries in a build's ``control`` with its `CalibSequence.signature`, and with the calibs for which it was repeated."""
+
+LIMITED_KEY = "limited_detectors"
+"""The entry in a build's ``control`` with its `CalibSequence.limited_detectors`."""
 
 
 @dataclass(frozen=True)
@@ -47,9 +52,13 @@ class BuildNeed:
         late = {LATE_CALIBS_KEY: make_digest(set[str]().union(*self.late_calibs.values()))} if self.late_calibs else {}
         return {INPUTS_KEY: self.sequence.signature} | late
 
+    def list_freed_detectors(self, control: Mapping[str, Any]) -> set[int]:
+        """Return the detectors that exclusions kept a batch from building whole, and no longer do."""
+        return set(control.get(LIMITED_KEY, ())) - self.sequence.limited_detectors
+
     def is_met_by(self, control: Mapping[str, Any]) -> bool:
         """Return whether a batch was enqueued for it."""
-        return self.control.items() <= control.items()
+        return self.control.items() <= control.items() and not self.list_freed_detectors(control)
 
 
 def make_build_key(sequence: CalibSequence) -> BatchKey:
@@ -84,10 +93,26 @@ class BuildPlanner:
 
         revised = [summary for summary in summaries if REVISION_KEY in summary.control]
         revisions = {summary.exposure: summary.control[REVISION_KEY] for summary in revised}
+        by_exposure = group_by((one for one in summaries if not one.is_build), lambda summary: summary.exposure)
         return [
-            replace(sequence, revisions=tuple(revisions.get(exposure_id, 0) for exposure_id in sequence.exposure_ids))
+            replace(
+                sequence,
+                revisions=tuple(revisions.get(exposure_id, 0) for exposure_id in sequence.exposure_ids),
+                limited_detectors=self._find_limited(
+                    summary for exposure_id in sequence.exposure_ids for summary in by_exposure.get(exposure_id, ())
+                ),
+            )
             for sequence in sequences
         ]
+
+    def _find_limited(self, summaries: Iterable[ExposureSummary]) -> frozenset[int]:
+        limited: set[int] = set()
+        for summary in summaries:
+            limited |= {number for number, one in summary.detectors.items() if one.state is DetectorState.EXCLUDED}
+            limited |= {
+                self.camera.by_name[name].id for name in summary.info.get(AMPS_KEY, ()) if name in self.camera.by_name
+            }
+        return frozenset(limited)
 
     def find_need(self, sequence: CalibSequence) -> BuildNeed:
         """Return what a sequence's build must rest on now."""
