@@ -55,7 +55,8 @@ def list_unrepaired(system):
     ]
 
 
-def test_the_first_command_that_reads_the_night_has_its_grades_back(damaged):
+def test_the_first_command_that_reads_the_migrated_night_has_its_grades_back(damaged):
+    assert run_rapid("migrate", env=damaged.environment).returncode == 0
     done = run_rapid("night", "keep", DAY_OBS, env=damaged.environment)
     assert "5 Good, 1 Bad;" in done.stderr
     assert "not processed yet" not in done.stderr

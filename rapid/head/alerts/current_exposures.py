@@ -6,7 +6,6 @@ from rapid.alerts.exposures import AlertExposure
 from rapid.alerts.revisions import ExposureRevision
 from rapid.definitions.exposure.ids import exposure_id_to_day_obs
 from rapid.job_queue.models import PROMPT
-from rapid.judging.hindsight import NO_HINDSIGHT, read_stored_hindsight
 from rapid.stores.nightlog.night import select_main_pipeline_summaries
 from rapid.stores.nightlog.opinions import NO_OPINION, read_opinions
 from rapid.stores.results.due import DueStore, NightKey
@@ -56,6 +55,11 @@ class RevisionReader:
             stamp = DueStore(self._results.engine).read_stamp(night)
             keys = [(one, stamp) for one in exposure_ids if exposure_id_to_day_obs(one) == day_obs]
             if missing := [key for key in keys if key not in known]:
+                from rapid.judging.hindsight import (  # The head starts without numpy.
+                    NO_HINDSIGHT,
+                    read_stored_hindsight,
+                )
+
                 hindsight = read_stored_hindsight(self._results, night) or NO_HINDSIGHT
                 for key in missing:
                     summaries = hindsight.revise(self._read_main_summary(key[0]))

@@ -1,5 +1,6 @@
 """Remove the record of inputs, and later fields of verdicts, because version 0.10.0 refuses fields that it does not know."""
 
+import copy
 from typing import Any
 
 import sqlalchemy as sa
@@ -25,9 +26,16 @@ def _convert(document: dict[str, Any], _row: sa.Row[Any]) -> dict[str, Any]:
     return document | {"provenance": _without_added_fields(provenance)} if provenance else document
 
 
+def _convert_request(document: dict[str, Any], _row: sa.Row[Any]) -> dict[str, Any]:
+    converted = copy.deepcopy(document)
+    (((converted.get("spec") or {}).get("select") or {}).get("campaign") or {}).pop("outdated", None)
+    return converted
+
+
 def remove_recorded_inputs() -> None:
-    """Rewrite the results, the summaries and the calibs that have the record."""
+    """Rewrite the results, the summaries and the calibs that have the record, and the campaigns that select by it."""
     conversion = Conversion(op.get_bind())
+    conversion.rewrite_documents("request", _convert_request, select=lambda text: text.contains('"outdated"'))
     conversion.rewrite_documents("exposure_summary", _convert)
     for table_name in ("detector_result", "calib"):
         conversion.rewrite_documents(table_name, _convert, select=lambda text: text.contains('"settings"'))
