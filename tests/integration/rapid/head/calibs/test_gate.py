@@ -202,6 +202,17 @@ def test_a_site_limit_applies_from_its_first_day(make, tmp_path):
     assert verdict(lab.process(lab.take("bias"))).outcome.is_success, "the limits of before go on"
 
 
+def test_a_limit_on_a_metric_keeps_an_exposure_out_of_the_master(make, tmp_path):
+    own = tmp_path / "limits.yaml"
+    own.write_text("thresholds: [{test: bias_mean_e, kinds: bias, error: {high: 3}, reason: a leak, valid_from: 2026-01-01}]")
+    lab = make(seed=7, thresholds=own)
+    sound, leaking = [lab.take("bias") for _ in range(3)], lab.take("bias", offset_e=6.0)
+    assert "DET bias_mean_e" in verdict(lab.process(leaking)).failures
+    built = lab.build("bias", [leaking, *sound])
+    assert lab.results.calib("LabCam", built.metrics["calib_id"]).inputs == sound
+    assert "it has failed the test bias_mean_e" in built.metrics["inputs_excluded"]
+
+
 def test_a_dark_and_a_flat_pass_and_a_flat_without_light_does_not(lab, good):
     assert good is not None
     dark = lab.build("dark", [lab.take("dark", time_s=60.0) for _ in range(4)])
