@@ -97,9 +97,8 @@ def _describe_exposure(exposure_id: int, stores: Stores) -> Iterator[str]:
     delay_reasons: list[str] = []
     if not summaries or not all(summary.n_finished == len(summary.detectors) for summary in summaries.values()):
         for batch_key in stores.job_queue.recent(MAX_RECENT):
-            if (batch_key.run, batch_key.exposure_id) == (PROMPT, exposure_id) and (
-                batch := stores.job_queue.state(batch_key)
-            ):
+            is_of_exposure = (batch_key.run, batch_key.exposure_id) == (PROMPT, exposure_id)
+            if is_of_exposure and (batch := stores.job_queue.state(batch_key)) and batch.detectors:
                 statuses_by_pipeline[batch_key.pipeline] = batch.detectors
         status = stores.job_queue.status()
         delay_reasons = [f"jobs wait: {reason}" for reason in stores.job_queue.execute(explain_waiting_jobs, status)]

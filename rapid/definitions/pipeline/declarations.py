@@ -16,7 +16,7 @@ class Needs(FrozenModel):
 
     exposures: Literal["same", "previous", "group"] = Field(
         default="same",
-        description="Its own exposure, the one before it in the night, or the others of its pair or group.",
+        description="Its own exposure, the one before it in the night, or the others of its group. `needs: pair` means `group`.",
     )
     detectors: tuple[str | int, ...] = Field(
         default=(), description="Names, numbers or rafts. By default, each job gets frames of its own detector."

@@ -20,7 +20,7 @@ def test_a_pipeline_does_without_an_optional_payload_that_is_not_installed(is_re
 
 
 def test_a_limit_that_no_verdict_would_apply_is_refused():
-    limit = {"require": "bias_mean_e < 0.01"}
+    limit = {"require": "airmass", "limit": 2, "bad_limit": 3}
     spec = RequestSpec(select={"exposures": [2026112000001]}, pipeline="bias").model_copy(
         update={"requirements": [limit]}
     )

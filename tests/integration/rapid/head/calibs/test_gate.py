@@ -204,7 +204,9 @@ def test_a_site_limit_applies_from_its_first_day(make, tmp_path):
 
 def test_a_limit_on_a_metric_keeps_an_exposure_out_of_the_master(make, tmp_path):
     own = tmp_path / "limits.yaml"
-    own.write_text("thresholds: [{test: bias_mean_e, kinds: bias, error: {high: 3}, reason: a leak, valid_from: 2026-01-01}]")
+    own.write_text(
+        "thresholds: [{test: bias_mean_e, kinds: bias, error: {high: 3}, reason: a leak, valid_from: 2026-01-01}]"
+    )
     lab = make(seed=7, thresholds=own)
     sound, leaking = [lab.take("bias") for _ in range(3)], lab.take("bias", offset_e=6.0)
     assert "DET bias_mean_e" in verdict(lab.process(leaking)).failures
