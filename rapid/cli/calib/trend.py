@@ -245,15 +245,15 @@ def trend(
             name, metric, detector=detector_id, amp=amp, image_type=image_type, condition=condition, pipeline=pipeline,
             first_day=first_day, last_day=last_day,
         )  # fmt: skip
+    elif detector_id is not None:
+        histories = sky_trends.history_of_detector(
+            name, metric, detector_id, condition=condition, first_day=first_day, last_day=last_day
+        )
     elif is_of_calibs:
         raise ConfigurationError("--detector", "specify a detector, or use --map; the sky has --image-type science")
     else:
         try:
-            selection: dict[str, Any] = {"condition": condition, "first_day": first_day, "last_day": last_day}
-            if detector_id is None:
-                histories = sky_trends.history(name, metric, **selection)
-            else:
-                histories = sky_trends.history_of_detector(name, metric, detector_id, **selection)
+            histories = sky_trends.history(name, metric, condition=condition, first_day=first_day, last_day=last_day)
         except NoTrendError as error:
             problem = f"{name} has no trend of {metric!r}{' in these days' * bool(since or until)}"
             raise ConfigurationError("metric", f"{problem}; `rapid calib trend` lists them") from error
