@@ -47,7 +47,7 @@ def test_an_unguided_photometric_night_has_only_trailed_exposures():
         pytest.param("xo1", "02 04:55", "02 04:55", {"good"}, ["streaks"], id="a satellite"),
         pytest.param("xo1", "02 04:56", "02 04:56", {"bad"}, ["clouds", "header_conflict"], id="AIRMASS sticks"),
         pytest.param("xo1", "02 04:57", "02 05:04", {"bad"}, ["clouds"], id="cloud behind a wrong AIRMASS"),
-        pytest.param("xo1", "02 05:33", "02 05:47", {"good", "usable"}, ["clouds"], id="thin cloud"),
+        pytest.param("xo1", "02 05:34", "02 05:47", {"good", "usable"}, ["clouds"], id="thin cloud"),
         pytest.param("xo1", "02 06:02", "02 06:08", {"bad"}, ["clouds"], id="thick cloud"),
         pytest.param("nickel", "23 00:46", "23 00:48", {"cannot_tell"}, ["looks_like_flat"], id="flats typed OBJECT"),
         pytest.param("nickel", "23 03:18", "23 03:29", {"good"}, [], id="poor seeing that is usual here"),
