@@ -352,9 +352,9 @@ def test_a_bad_version_is_rolled_back_and_never_gets_past_the_canary(
 
 @pytest.mark.parametrize("image", ["rapid:with-plugin", "rapid:broken"])
 def test_a_plugin_reaches_every_role_or_none(cluster: Cluster, node: HollowNode, image: str) -> None:
-    first = cluster.group(NAME)
+    first = next(group for group in cluster.groups() if group.component == "gather")  # Other tests update the workers.
     followers = list_followers(cluster, first)
-    assert {"gather", "worker"} < {group.component for group in followers}
+    assert {"publish", "worker"} < {group.component for group in followers}
     assert followers[-1].component == "head"
 
     followers.sort(key=lambda group: group.name == BACKLOG)  # It alone has pods here, and so fails after all others.
