@@ -49,9 +49,13 @@ CHANGED_BY_HINDSIGHT = {
         f" /api/nights/{DAY_OBS} exposures 2 checks effective_time value",
         f" /api/nights/{DAY_OBS}/report corrected 0 checks 3 value",
         f" rapid night report {DAY_OBS} --json corrected 0 checks 3 value",
-    ]
+    ],
+    "ca0dc442": [f" /api/nights/{DAY_OBS} exposures 2 headline actions"],
 }
-"""The night's first exposure of the sky had nothing to be compared with at the time. The table and the overrides now compare it."""
+"""The night's first exposure of the sky had nothing to be compared with at the time. The table and the overrides now compare it.
+
+With hindsight, its twilight also costs too little for an action. The stored verdict keeps the one that was given.
+"""
 
 CURRENT_COMMITS = {"3799aab7"}
 """The releases that draw movies on demand, and whose job queue has today's format."""

@@ -92,7 +92,8 @@ def deliver_image(folder: Path, image: np.ndarray, day_obs: int, index: int, ima
     target, ra_deg, dec_deg = find_target(day_obs)
     header = {
         "INSTRUME": SMALL_CAMERA, "IMAGETYP": image_type, "DATE-OBS": f"2026-11-{day_obs % 100}T22:{10 + 2 * index}:03",
-        "EXPTIME": 60.0, "FILTER": "r", "OBJECT": target, "RA": ra_deg, "DEC": dec_deg, "EGAIN": 1.3, "FOCUSPOS": 5200,
+        "EXPTIME": 0.0 if image_type == "BIAS" else 60.0,
+        "FILTER": "r", "OBJECT": target, "RA": ra_deg, "DEC": dec_deg, "EGAIN": 1.3, "FOCUSPOS": 5200,
         "SITELAT": "28 18 00", "SITELONG": "-16 30 36",
     }  # fmt: skip
     counts = image.clip(0, 65_535).astype(np.uint16)

@@ -32,6 +32,7 @@ DAY_OBS = 20261120
 TOKEN = "a-long-enough-token"
 DAY_MS = 86_400_000
 HEAD = "head-a"
+IDLE = WorkerSpec(worker_id="idle", pinned=frozenset({999}))
 BEGIN = datetime(2026, 11, 21, 3, 0)  # noqa: DTZ001 - TAI, as headers write it
 
 Metrics = Mapping[str, float]
@@ -79,7 +80,7 @@ class Stage:
         """Register a head and a worker that do nothing. Without them, no verdict counts as current."""
         with closing(JobQueue(self.settings.redis_url, camera or self.camera.name, lease_ms=DAY_MS)) as job_queue:
             job_queue.acquire_leadership(HEAD, ttl_ms=DAY_MS)
-            job_queue.claim(WorkerSpec(worker_id="idle", pinned=frozenset({999})))
+            job_queue.claim(IDLE)
 
     def info(self, seq_num: int, image_type: str = "science") -> dict[str, object]:
         """Return the metadata that the head would read from a header."""
@@ -163,7 +164,11 @@ class Stage:
         ]
         remaining = iter(others)
         while self.job_queue.fail(job, error) == "queued":
-            job = self.job_queue.claim(next(remaining), timeout_s=TIMEOUT_S)
+            # The worker that does nothing is waiting, and so gets the job as a stand-in.
+            is_standing_in = any(
+                one.worker_id == IDLE.worker_id and one.jobs for one in self.job_queue.status().workers
+            )
+            job = self.job_queue.claim(IDLE if is_standing_in else next(remaining), timeout_s=TIMEOUT_S)
         for worker in others:
             self.job_queue.leave(worker.worker_id)
 
