@@ -54,7 +54,7 @@ CHANGED_BY_HINDSIGHT = {
 }
 """The night's first exposure of the sky had nothing to be compared with at the time. The table and the overrides now compare it.
 
-With hindsight, its twilight also costs too little for an action. The stored verdict keeps the one that was given.
+With hindsight, a loss of a tenth of the effective time also gets no action.
 """
 
 CURRENT_COMMITS = {"3799aab7"}

@@ -267,7 +267,7 @@ def test_a_master_with_only_electrons_per_count_has_the_mode_of_the_raws(tmp_pat
         ("dark_exp_60.000000_gain_60_bin_1_20C_stack_8.fits", {"IMAGETYP": ""}, "dark", True),
         ("DWARF_DARK/tele_exp_60/raw_60s.fits", DWARF | {"IMAGETYP": ""}, "dark", False),
         ("Flats/0001.fits", {"IMAGETYP": "", "OBJECT": "M31"}, "flat", False),
-        ("bias_0001.fits", {"IMAGETYP": ""}, "bias", False),
+        ("bias_0001.fits", {"IMAGETYP": "", "EXPTIME": 0.0}, "bias", False),
         ("Dark_Shark_0001.fits", {"IMAGETYP": "", "OBJECT": "Dark Shark"}, "unknown", False),
         ("darks/0001.fits", {}, "dark", False),  # It is typed as sky, but has no stars.
         ("Dark Shark/0001.fits", {}, "science", False),
