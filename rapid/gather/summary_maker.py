@@ -141,6 +141,8 @@ class SummaryMaker:
     def _repeat(self, unchanged: ExposureSummary, new: ExposureSummary) -> ExposureSummary:
         """Store an earlier version as a new one. It is not judged again, because the settings may have changed since."""
         fields = {name: getattr(new, name) for name in ("version", "token", "reason", "detectors")}
+        if new.is_build:  # The head sees by it that the build was tried with the present inputs.
+            fields["control"] = new.control
         summary = unchanged.model_copy(update=fields | {"products": {}, "gathered_at": utc_now()})
         copy_products(unchanged, summary, self._products)
 
