@@ -155,7 +155,8 @@ def is_ignored(path: str, rules: list[str]) -> bool:
 
 def context_files(context: Path, sources: Sequence[str], target: Path) -> dict[str, Path]:
     """Return the files of one COPY, by their path in the image."""
-    rules = (ROOT / ".dockerignore").read_text().split()
+    ignored = context / ".dockerignore"
+    rules = ignored.read_text().split() if ignored.exists() else []
     files = {}
     for source in (context / name for name in sources):
         if source.is_file():

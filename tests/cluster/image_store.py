@@ -20,6 +20,7 @@ EARLIER_COMMIT = "ca0dc442"
 NEW, EARLIER, SLOW, BROKEN = (
     f"ghcr.io/rapid-analysis/rapid:{tag}" for tag in ("0.10.0", EARLIER_COMMIT, "slow", "broken")
 )
+WITH_PLUGIN, PLUGIN = f"{NEW}-extras1", "docs/examples/summit_extras"
 WITH_BUTLER = "localhost/rapid-butler:1"
 VALKEY, PAUSE = "localhost/valkey:1", "localhost/pause:1"
 
@@ -41,6 +42,7 @@ def earlier_release() -> Image:
         subprocess.run(["tar", "-x"], input=files, cwd=folder, check=True)
         for lock in ROOT.glob("requirements*.lock"):
             shutil.copy(lock, folder)
+        shutil.copy(ROOT / ".dockerignore", folder)
         return build(Path(folder), is_quick=True)
 
 
@@ -52,6 +54,7 @@ def build_images() -> dict[str, Image]:
         EARLIER: earlier_release(),
         SLOW: replace(new, layers=replace(new, user="0:0").with_run(SLOW_DOWN).layers),
         BROKEN: replace(new, entrypoint=("false",)),
+        WITH_PLUGIN: build(ROOT / PLUGIN, dockerfile=f"{PLUGIN}/Dockerfile", base=new),
         **build_helper_images(),
     }
 

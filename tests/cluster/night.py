@@ -17,6 +17,8 @@ import sqlalchemy as sa
 
 from rapid.job_queue.client import JobQueue
 from rapid.job_queue.models import EventKind
+from rapid.stores.results.models import DetectorResult
+from rapid.stores.results.store import open_results
 from rapid.system.cluster.models import Pod
 from tests.cluster.image_store import EARLIER, EARLIER_COMMIT, NEW
 from tests.cluster.nodes import wait_until
@@ -183,6 +185,11 @@ class ClusterNight:
         with self._database.connect() as connection:
             return list(connection.scalars(query))
 
+    def read_results(self, exposure: int) -> list[DetectorResult]:
+        """Return the stored results of an exposure's detectors."""
+        with open_results(self.site.environment["RAPID_RESULTS_URL"]) as results:
+            return results.results(exposure, camera=CAMERA)
+
     def _open_exposures(self) -> set[int]:
         for exposure in set(self.exposures) - self._complete:
             summaries = self._read_column("exposure_summary", "document", exposure)
@@ -200,15 +207,21 @@ class ClusterNight:
         for exposure in exposures:
             assert sorted(self._read_column("detector_result", "detector", exposure)) == DETECTORS
 
+    def check_next_exposure(self) -> int:
+        """Check the night up to an exposure that begins after this call, and return its id."""
+        self.check_results()  # That one may have begun already.
+        self.check()
+        return max(self._complete)
+
     def check(self) -> None:
         """Check the results, and that each job has counted once. Only this release's job queue can be read."""
         self.check_results()
-        finished, last = Counter[tuple[int | None, int | None]](), "0"
+        finished, last = Counter[tuple[str | None, int | None]](), "0"
         with self.job_queue() as job_queue:
             assert job_queue.dead_letters() == []
             while events := job_queue.events(last, timeout_s=0.01):
                 finished.update(
-                    (item.exposure_id, item.detector) for item in events if item.kind is EventKind.JOB_FINISHED
+                    (item.batch_id, item.detector) for item in events if item.kind is EventKind.JOB_FINISHED
                 )
                 last = events[-1].event_id
         assert set(finished.values()) == {1}, finished.most_common(10)

@@ -12,7 +12,7 @@ import pytest
 
 from rapid.stores.results.engine import needs_migration
 from tests.cluster.control_plane import ControlPlane
-from tests.cluster.image_store import BROKEN, EARLIER, NEW, SLOW
+from tests.cluster.image_store import BROKEN, EARLIER, NEW, SLOW, WITH_PLUGIN
 from tests.cluster.night import ClusterNight, take_exposure
 from tests.cluster.nodes import GATEWAY, Node, two_nodes, wait_until
 from tests.cluster.site import Site, example, wait_for_output
@@ -127,6 +127,26 @@ def test_a_bad_update_is_rolled_back(night: ClusterNight, image: str, reason: st
     assert reason in night.site.run(f"rapid cluster rollout science {image} --exposures 3", status=1)
     assert (night.pod(FIRST).uid, night.pod(LAST).image) == (first, NEW)
     night.check()
+
+
+def test_a_plugin_is_shipped_during_the_night_and_taken_back(night: ClusterNight) -> None:
+    night.check()  # exposures to compare with
+    roles = (FIRST, LAST, BACKLOG, "gather", "head")
+
+    night.site.run(f"rapid cluster rollout science {WITH_PLUGIN} --all-roles --exposures 2")
+    night.wait_for_pods()
+    assert {night.pod(role).image for role in roles} == {WITH_PLUGIN}
+    shipped = night.check_next_exposure()
+    wait_until(
+        lambda: all("persistence_electron" in result.metrics for result in night.read_results(shipped)),
+        "the plugin's metric",
+    )
+
+    night.site.run(f"rapid cluster rollout science {NEW} --all-roles --exposures 0")
+    night.wait_for_pods()
+    assert {night.pod(role).image for role in roles} == {NEW}
+    assert not any(result.provenance.afterburner for result in night.read_results(night.check_next_exposure()))
+    assert all("persistence_electron" in result.metrics for result in night.read_results(shipped))
 
 
 def test_every_role_and_valkey_are_killed(night: ClusterNight) -> None:

@@ -18,7 +18,7 @@ from tests.support.night import CAMERA as DEFINITION
 CAMERA = "SmallCam9"
 FILES = {
     f"{CAMERA}.yaml": DEFINITION.format(only="R22"),
-    "pipelines.yaml": "pipelines: [{name: quicklook, version: ours, description: Ours., steps: [{payload: isr}, {payload: quality}]}]",
+    "pipelines.yaml": "pipelines: [{name: quicklook, version: ours, extends: quicklook}]",
     "requirements.yaml": "requirements: [{require: image_quality, limit: 0.125, reason: Our strict limit., source: us}]",
 }
 CLAIMS = ("rapid-raws", "rapid-products", "rapid-calibs", "data-rapid-valkey-0")
