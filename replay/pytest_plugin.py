@@ -18,6 +18,7 @@ import pytest
 from rapid.stores.results.store import open_results_in
 
 if TYPE_CHECKING:
+    from rapid.stores.results.store import ResultsStore
     from replay.recording.models import RecordedSummary, Recording
     from replay.simulated.plan import PlannedExposure
 
@@ -108,7 +109,8 @@ class PlayedNight:
     recording
         Results, summaries and invariants, as `rapid replay check` compares them.
     failures
-        Jobs that failed permanently: rows of the results store, with ``code`` and ``message``.
+        Jobs that failed permanently: rows of the results store, with ``code`` and ``message``. Failed optional steps
+        follow, with the code ``step_failed``.
     folder
         Raws, products, results and logs of the system.
     """
@@ -248,11 +250,26 @@ def play_night(folder: Path, monkeypatch: pytest.MonkeyPatch, **options: Any) ->
     except RapidError as error:
         pytest.fail(f"{MARKER}: {error}", pytrace=False)
     with open_results_in(folder / "data") as results:
-        failures = results.failures(replayed.manifest.camera, limit=1000)
+        failures = results.failures(replayed.manifest.camera, limit=1000) + _list_failed_steps(results, replayed)
     if options["strict"] and any(replayed.manifest.invariants.values()):
         pytest.fail(f"{MARKER}: the system violated invariants\n{_describe_violations(night, replayed)}", pytrace=False)
     _pending_notes.extend(replayed.manifest.notes)
     return PlayedNight(replayed, failures, folder, pipeline, replayed.exposures)
+
+
+def _list_failed_steps(results: "ResultsStore", night: "Recording") -> list[dict[str, Any]]:
+    return [
+        {
+            "exposure": result.exposure,
+            "detector": result.detector,
+            "pipeline": result.pipeline,
+            "code": "step_failed",
+            "message": f"{step}: {message}",
+        }
+        for exposure in sorted({summary.exposure for summary in night.summaries})
+        for result in results.results(exposure, camera=night.manifest.camera)
+        for step, message in result.provenance.all_failed_steps.items()
+    ]
 
 
 def _serve_telemetry(

@@ -18,7 +18,7 @@ PURPOSE_REMEDY = (
     "If these exposures need no grade, give them the purpose `test` under `purposes` in the camera's definition."
 )
 CATALOGUE_REMEDY = "Correct `reference_catalogue` of the payload `quality`."
-STEP_REMEDY = "`rapid jobs failed`, or else the log of the gather, has the details."
+STEP_REMEDY = "`rapid jobs failed`, or else the exposure's list of files, has the details."
 
 
 def find_blind_spots(summary: ExposureSummary) -> dict[str, str]:

@@ -36,6 +36,9 @@ TWILIGHT_HOURS = 2
 
 UNCONFIRMED_NOTE = " The master of this series is used only if the sky or a second series confirms it."
 
+MAX_EXPOSURES_AHEAD = 5
+"""Number of the newest exposures whose steps after the verdict are still expected. A step may also have been removed."""
+
 MAX_HISTORY_PAGES = 5
 """Maximum number of pages of summaries that a starting head reads to find an on-sky exposure before the calibrations."""
 
@@ -71,6 +74,8 @@ class AlertExposure:
         The detectors on which a dead amplifier would have been detected.
     blind_spots
         As from `find_blind_spots`.
+    stages
+        The stages that have run for it, such as its afterburner.
     is_revised
         Whether an observer or another limit has changed its verdict.
     """
@@ -94,6 +99,7 @@ class AlertExposure:
     dead_amps: frozenset[str] = frozenset()
     examined_detectors: frozenset[int] = frozenset()
     blind_spots: dict[str, str] = field(default_factory=dict)
+    stages: frozenset[str] = frozenset()
     is_revised: bool = False
 
     @classmethod
@@ -134,6 +140,7 @@ class AlertExposure:
             is_in_sweep=verdict is not None and verdict.is_in_sweep,
             dead_amps=dead_amps,
             blind_spots=find_blind_spots(summary),
+            stages=frozenset(summary.provenance.code if summary.provenance else ()),
             examined_detectors=frozenset(finished_detectors if can_detect_dead_amps else ()),
         )
 
@@ -235,11 +242,13 @@ def read_history(results: ResultsStore, camera: str, *, before: int | None = Non
 def _list_blind_streak(exposures: list[AlertExposure], name: str) -> list[tuple[AlertExposure, str]]:
     """Return the last exposures that have a blind spot, with its description, newest first. Unfinished ones are skipped."""
     streak = []
-    pipeline = name.partition(" ")[0]
-    for exposure in reversed(exposures):
+    pipeline, _, step = name.partition(" ")
+    stages = next(exposure.stages for exposure in reversed(exposures) if exposure.blind_spots.get(name))
+    for n_newer, exposure in enumerate(reversed(exposures)):
+        may_yet_fail = step and not stages <= exposure.stages and n_newer < MAX_EXPOSURES_AHEAD
         if description := exposure.blind_spots.get(name):
             streak.append((exposure, description))
-        elif pipeline in exposure.blind_spots:
+        elif pipeline in exposure.blind_spots and not may_yet_fail:
             break
     return streak
 

@@ -18,9 +18,13 @@ CONTENT_TYPES = {
     "mp4": "video/mp4",
     "npz": "application/octet-stream",
     "png": "image/png",
+    "txt": "text/plain; charset=utf-8",
     "yaml": "application/yaml",
     "zip": "application/zip",
 }
+
+TRACEBACK_SUFFIX = "_traceback"
+"""Follows the name of a focal-plane step that has failed, in the kind of the file with its traceback."""
 
 
 def add_product(summary: ExposureSummary, products: ProductsStore, kind: str, extension: str, data: bytes) -> None:

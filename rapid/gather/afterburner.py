@@ -8,9 +8,10 @@ both summary jobs, the afterburner's and the quick look's, check for the other's
 from collections.abc import Iterable
 
 from payloads.focal_plane.statistics import focal_plane_metrics
+from payloads.measured import FAILURE_PREFIX
 from rapid.gather.additions import add_to_published
 from rapid.stores.products.store import ProductsStore
-from rapid.stores.results.models import DetectorResult, ExposureSummary, Scalar
+from rapid.stores.results.models import AfterburnerProvenance, DetectorResult, ExposureSummary, Provenance, Scalar
 from rapid.stores.results.provenance import collect_afterburners, collect_code
 from rapid.stores.results.store import ResultsStore
 
@@ -25,6 +26,22 @@ def compute_afterburner_metrics(results: Iterable[DetectorResult]) -> tuple[int,
     return len(metrics_by_detector), focal_plane_metrics(metrics_by_detector)
 
 
+def note_failed_steps(provenances: Iterable[Provenance | AfterburnerProvenance]) -> dict[str, Scalar]:
+    """Return a note for each optional step that has failed, even if only on one detector."""
+    failures = [failure for provenance in provenances for failure in provenance.failed_steps.items()]
+    return {f"{name}_note": f"{FAILURE_PREFIX}{message}" for name, message in reversed(failures)}
+
+
+def _list_possible_metrics(afterburners: Iterable[AfterburnerProvenance]) -> set[str]:
+    """Return the names that a summary may have from an earlier run of some afterburners."""
+    names: set[str] = set()
+    for afterburner in afterburners:
+        names.update(f"{payload}_note" for payload in afterburner.payloads if f"{payload}_s" in afterburner.timings)
+        for metric in afterburner.metrics:
+            names.update((f"{metric}_median", f"{metric}_scatter", f"n_detectors_{metric}"))
+    return names
+
+
 def add_afterburner(summary: ExposureSummary, results: ResultsStore, products: ProductsStore) -> ExposureSummary | None:
     """Add the afterburner metrics to a stored summary, and return it. Return None if there was nothing to add."""
     detector_results = results.results_of(summary)
@@ -32,7 +49,16 @@ def add_afterburner(summary: ExposureSummary, results: ResultsStore, products: P
     n_afterburned, metrics = compute_afterburner_metrics(summarised_results)
     if not n_afterburned:
         return None
-    additions = {"n_afterburned": n_afterburned, "afterburners": collect_afterburners(summarised_results)}
+
+    afterburners = [one for result in summarised_results if (one := result.provenance.afterburner)]
+    metrics = note_failed_steps(afterburners) | metrics
     return add_to_published(
-        summary, results, products, metrics=metrics, code=collect_code(summarised_results), **additions
+        summary,
+        results,
+        products,
+        metrics=metrics,
+        removed=_list_possible_metrics(afterburners) - metrics.keys(),
+        n_afterburned=n_afterburned,
+        afterburners=collect_afterburners(summarised_results),
+        code=collect_code(summarised_results),
     )

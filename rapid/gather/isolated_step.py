@@ -14,6 +14,7 @@ from rapid.base.runtime.progress import Stage, StageProgress
 from rapid.definitions.pipeline.declarations import GatherStep
 from rapid.definitions.pipeline.step_registry import load_step
 from rapid.errors import PayloadError, PayloadRetryError
+from rapid.gather.additions import TRACEBACK_SUFFIX, add_product
 from rapid.gather.focal_plane import StepSite
 from rapid.gather.step_messages import STEP_MODULE, StepReply, StepTask
 from rapid.stores.products.store import ProductsStore
@@ -51,13 +52,15 @@ class IsolatedStep:
         """Start a process now, so that no verdict waits for that."""
         self._warming = asyncio.create_task(self._try_to_start())
 
-    def __call__(self, summary: ExposureSummary, _results: ResultsStore, _products: ProductsStore) -> None:
+    def __call__(self, summary: ExposureSummary, _results: ResultsStore, products: ProductsStore) -> None:
         """Run the step. Raise `PayloadError` if it fails, even in a store: an outage also fails the summary's own write."""
         line = self._task.model_copy(update={"summary": summary}).model_dump_json()
         with self._progress.attempt():
             reply = asyncio.run_coroutine_threadsafe(self._run(line), self._loop).result()
             if reply.summary is None:
                 log.error("gather step failed", step=self._task.entry.step, traceback=reply.traceback)
+                if reply.traceback:
+                    add_product(summary, products, self.__name__ + TRACEBACK_SUFFIX, "txt", reply.traceback.encode())
                 raise PayloadError(f"the {self._title}: {reply.error}")
 
         for name in type(summary).model_fields.keys() - FIXED_FIELDS:

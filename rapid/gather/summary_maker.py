@@ -22,8 +22,8 @@ from rapid.definitions.exposure.models import ImageType
 from rapid.definitions.pipeline.code import Code, name_focal_plane_stage
 from rapid.definitions.pipeline.models import AFTERBURNER_SUFFIX
 from rapid.errors import RapidError, Retry
-from rapid.gather.additions import add_to_published, copy_products
-from rapid.gather.afterburner import add_afterburner
+from rapid.gather.additions import TRACEBACK_SUFFIX, add_to_published, copy_products
+from rapid.gather.afterburner import add_afterburner, note_failed_steps
 from rapid.gather.decide import summarise
 from rapid.gather.kept_results import find_unchanged, keep_marks, keep_results
 from rapid.gather.mosaics import add_mosaics, add_pending_mosaics, is_slow_to_draw
@@ -156,7 +156,7 @@ class SummaryMaker:
         """Add the pictures, the fits and the verdict to a new summary, and store it."""
         neighbours, stage = self._list_neighbours(summary), self._steps_of(summary.pipeline)
 
-        _note_failed_steps(summary, detector_results)
+        summary.metrics = note_failed_steps(result.provenance for result in detector_results) | summary.metrics
         self._add_mosaics(summary, detector_results, may_be_read=bool(stage.code.steps))
         self._add_field_metrics(summary, detector_results)
         self._run_steps((*stage.steps, *self._steps), summary)
@@ -216,6 +216,7 @@ class SummaryMaker:
 
         draft = summary.model_copy(deep=True)
         draft.metrics = drop_keys(draft.metrics, {f"{_name_step(step)}_note" for step in stage.steps})
+        draft.products = drop_keys(draft.products, {_name_step(step) + TRACEBACK_SUFFIX for step in stage.steps})
         self._run_steps(stage.steps, draft)
         additions = {
             part: {
@@ -225,7 +226,8 @@ class SummaryMaker:
             }
             for part in ("metrics", "products", "timings")
         }
-        code, removed = {name_focal_plane_stage(name): [stage.code]}, summary.metrics.keys() - draft.metrics.keys()
+        code = {name_focal_plane_stage(name): [stage.code]}
+        removed = (summary.metrics.keys() - draft.metrics.keys()) | (summary.products.keys() - draft.products.keys())
         return add_to_published(summary, self._results, self._products, **additions, code=code, removed=removed)
 
     def draw_pending_mosaics(self, summary: ExposureSummary) -> dict[str, str]:
@@ -277,13 +279,6 @@ class SummaryMaker:
 
 def _name_step(step: SummaryStep) -> str:
     return str(getattr(step, "__name__", type(step).__name__))
-
-
-def _note_failed_steps(summary: ExposureSummary, detector_results: Iterable[DetectorResult]) -> None:
-    """Add a note for each optional step that has failed, even if only on one detector."""
-    for result in detector_results:
-        for name, message in result.provenance.failed_steps.items():
-            summary.metrics.setdefault(f"{name}_note", f"{FAILURE_PREFIX}{message}")
 
 
 def _add_provenance(

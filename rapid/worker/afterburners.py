@@ -19,6 +19,7 @@ from rapid.stores.results.models import DetectorResult
 from rapid.stores.results.store import ResultsStore
 from rapid.worker.messages import ChildReply
 from rapid.worker.needed_frames import FrameLoader
+from rapid.worker.optional_steps import OptionalSteps
 from rapid.worker.product_writer import ProductWriter
 from rapid.worker.raw_reader import RawReader
 from rapid.worker.run import PipelineRun, PipelineRunner, PreparedRun, run_payloads
@@ -35,26 +36,30 @@ class AfterburnerJobs:
     calibs: CalibStore
     frames: FrameLoader
 
-    def run(self, job: Job, pipeline: Pipeline, camera: Camera) -> ChildReply:
+    def run(self, job: Job, pipeline: Pipeline, camera: Camera, steps: OptionalSteps) -> ChildReply:
         """Measure what an afterburner adds, and write its products."""
         base_pipeline = base_pipeline_name(pipeline.name)
         raw = self.raws.read(job, camera)
         base = self._find_base_result(job, base_pipeline)
         calibs = PinnedCalibs(self.calibs, self.results, job.camera, base.provenance.calibs)
 
-        prepared = self.runner.prepare(raw, pipeline=pipeline, camera=camera, calibs=calibs)
+        usable = self.runner.select_usable_steps(pipeline, steps)
+        prepared = self.runner.prepare(raw, pipeline=usable, camera=camera, calibs=calibs)
         prepared.frame.excluded_amps = _find_excluded_amps(job, base)
         needed = self._list_needed(job, pipeline, camera)
         prepared.frame.inputs = [partial(self.frames.load, result, camera) for result in needed]
         prepared.frame.input_ids = tuple(result.exposure for result in needed)
 
-        run = run_afterburner(self.runner, prepared, run_label=job.batch.run)
+        timings = _run_payloads(self.runner, prepared, steps)
+        failed_steps = steps.note_failures(prepared.frame, pipeline)
+        run = self.runner.describe(prepared, timings, run_label=job.batch.run)
+        run.result.provenance.failed_steps = failed_steps
         run.result.provenance.read_results = identify_results(needed)
         if run.result.raw_revision == base.raw_revision:  # Its file may have been solved or compressed since.
             run.result.provenance.raw_sha256 = base.provenance.raw_sha256
 
         self.products.write(run, provenance_kind="afterburner_provenance")
-        return ChildReply(result=run.result, joins=base_pipeline)
+        return ChildReply(result=run.result, joins=base_pipeline, step_errors=steps.list_errors(failed_steps))
 
     def _list_needed(self, job: Job, pipeline: Pipeline, camera: Camera) -> list[DetectorResult]:
         if pipeline.needs is None:
@@ -64,9 +69,7 @@ class AfterburnerJobs:
 
     def _find_base_result(self, job: Job, pipeline: str | None) -> DetectorResult:
         """Return the result that an afterburner extends. With its calibs, it measures the same image."""
-        base_results = self.results.results(
-            job.batch.exposure_id, camera=job.camera, run=job.batch.run, pipeline=pipeline, detector=job.detector
-        )
+        base_results = self.raws.find_stored_results(job)
         if not base_results:
             message = f"no {pipeline} of exposure {job.batch.exposure_id} detector {job.detector} to add to"
             raise PayloadRetryError(message, exposure=job.batch.exposure_id, detector=job.detector)
@@ -83,15 +86,20 @@ def _find_excluded_amps(job: Job, base: DetectorResult) -> dict[str, str]:
     )
 
 
-def run_afterburner(runner: PipelineRunner, prepared: PreparedRun, *, run_label: str = PROMPT) -> PipelineRun:
-    """Return what an afterburner adds. Its first payload only makes the image again, whose metrics are already stored."""
+def run_afterburner(runner: PipelineRunner, prepared: PreparedRun) -> PipelineRun:
+    """Return what an afterburner adds, or raise the error of any of its payloads."""
+    return runner.describe(prepared, _run_payloads(runner, prepared, None), run_label=PROMPT)
+
+
+def _run_payloads(runner: PipelineRunner, prepared: PreparedRun, steps: OptionalSteps | None) -> dict[str, float]:
+    """Leave in the frame what an afterburner adds. Its first payload only makes the image again, whose metrics are stored."""
     frame = prepared.frame
     timings = run_payloads(frame, prepared.payloads[:1], needs_variance=True)
     snapshot = _FrameSnapshot.take(frame)
 
-    timings |= run_payloads(frame, prepared.payloads[1:], needs_variance=runner.needs_variance)
+    timings |= runner.run_steps(prepared, steps, n_done=1)
     snapshot.remove_unchanged(frame)
-    return runner.describe(prepared, timings, run_label=run_label)
+    return timings
 
 
 @dataclass(frozen=True)

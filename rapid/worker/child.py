@@ -44,6 +44,7 @@ from rapid.definitions.sky_folder import SKY_FOLDER_VARIABLE
 from rapid.errors import (
     PayloadError,
     RapidError,
+    Retry,
 )
 from rapid.job_queue.models import PROMPT, Job
 from rapid.stores.calibs.store import CalibCache, CalibStore, FrameCalibs
@@ -100,10 +101,10 @@ class ChildWorker:
 
         registrar = CalibRegistrar(self.calibs, self.results, self.verifier)
         frames = FrameLoader(self._raws, self.products, self.results, self.calibs)
-        afterburners = AfterburnerJobs(self.runner, self._raws, self._writer, self.results, self.calibs, frames)
+        self._afterburners = AfterburnerJobs(self.runner, self._raws, self._writer, self.results, self.calibs, frames)
         self._run_by_kind = {
             JobKind.RAW: self._process_raw,
-            JobKind.AFTERBURNER: afterburners.run,
+            JobKind.AFTERBURNER: self._run_afterburner,
             JobKind.BUILD: BuildJobs(self.runner, self._raws, self._writer, self.results, registrar).run,
         }
         self.greeting = self._warm_up(settings)
@@ -140,16 +141,21 @@ class ChildWorker:
             release_spare_file()  # The calibrations have ended.
         return ChildReply(
             result=run.result,
-            step_errors=[steps.errors[name] for name in run.result.provenance.failed_steps],
+            step_errors=steps.list_errors(run.result.provenance.failed_steps),
             raw_crc32=compute_crc32(raw.data) if self._reports_crc32 else None,
         )
+
+    def _run_afterburner(self, job: Job, pipeline: Pipeline, camera: Camera) -> ChildReply:
+        steps = self._prepare_optional_steps(job)
+        steps.retried = {*steps.retried, Retry.WAIT}  # No verdict waits for it, so it can wait for a store.
+        return self._afterburners.run(job, pipeline, camera, steps)
 
     def _prepare_optional_steps(self, job: Job) -> OptionalSteps:
         paused = job.paused_steps
         for stored in self._raws.find_stored_results(job) if paused else ():
-            paused = drop_keys(paused, stored.provenance.failed_steps)
-        may_retry = self._retries_jobs and job.attempt < MAX_STEP_ATTEMPTS
-        return OptionalSteps(paused | job.failed_steps, may_retry=may_retry, announce=self._announce_step)
+            paused = drop_keys(paused, stored.provenance.all_failed_steps)
+        retried = {Retry.LATER} if self._retries_jobs and job.attempt < MAX_STEP_ATTEMPTS else set()
+        return OptionalSteps(paused | job.failed_steps, retried=retried, announce=self._announce_step)
 
     def _warm_up(self, settings: ChildSettings) -> ChildReply:
         """Load the camera and the payloads, and describe them. After a mistake in a definition, its jobs fail."""

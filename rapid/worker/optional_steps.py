@@ -1,7 +1,7 @@
 """Run the payloads that a site has added after the packaged measurements, so that their mistakes cost only their own output."""
 
 import copy
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any
 
@@ -9,7 +9,7 @@ from payloads.measured import FAILURE_PREFIX
 from payloads.plugin import Frame, Payload
 from rapid.base.runtime.plugins import PAYLOADS, is_packaged, list_entry_points
 from rapid.definitions.metric_values import convert_metrics
-from rapid.definitions.pipeline.models import Pipeline
+from rapid.definitions.pipeline.models import JobKind, Pipeline
 from rapid.errors import RapidError, Retry
 from rapid.job_queue.models import STEP_KEY
 from rapid.stores.products.naming import check_key
@@ -40,10 +40,12 @@ def count_required_steps(pipeline: Pipeline) -> int:
     """Return the number of a pipeline's first steps without which its job fails. The others are optional.
 
     These are the steps up to the last one that is ours, or is marked as required. If that is only the first, which makes
-    the image, there is no measurement to save, and all steps are required.
+    the image, there is no measurement to save, and all steps are required. An afterburner's measurements are stored already.
     """
     is_required = [step.required or _is_ours(step.payload) for step in pipeline.steps]
     n_required = max((number for number, required in enumerate(is_required, start=1) if required), default=0)
+    if pipeline.job_kind is JobKind.AFTERBURNER:
+        return max(n_required, 1)
     return n_required if n_required > 1 and not pipeline.builds else len(pipeline.steps)
 
 
@@ -55,15 +57,15 @@ class OptionalSteps:
     ----------
     errors
         The error of each step that has failed. A step that has one from the start is not run.
-    may_retry
-        Whether the job is run again if a step asks for that.
+    retried
+        The kinds of error for which the job is run again.
     announce
         Is called with the name of a step before it runs, and with an empty text afterwards. The worker thereby knows which
         step hangs or has ended the process.
     """
 
     errors: dict[str, dict[str, Any]] = field(default_factory=dict)
-    may_retry: bool = False
+    retried: Collection[Retry] = ()
     announce: Callable[[str], None] = lambda _name: None
 
     def run(
@@ -77,6 +79,10 @@ class OptionalSteps:
                 timings |= self._try(frame, payload, run_one)
                 self.announce("")
         return timings
+
+    def list_errors(self, names: Iterable[str]) -> list[dict[str, Any]]:
+        """Return the errors of some steps that have failed."""
+        return [self.errors[name] for name in names]
 
     def note_failures(self, frame: Frame, pipeline: Pipeline) -> dict[str, str]:
         """Add a note to a frame for each of a pipeline's steps that has failed, and return their messages by name."""
@@ -94,7 +100,7 @@ class OptionalSteps:
             timings = run_one(payload)
             _check_can_be_stored(frame, saved)
         except (Exception, SystemExit) as error:
-            if isinstance(error, RapidError) and error.retry is Retry.LATER and self.may_retry:
+            if isinstance(error, RapidError) and error.retry in self.retried:
                 raise
             self.errors[payload.name] = describe_error(error) | {STEP_KEY: payload.name}
             for name, value in saved.items():

@@ -5,6 +5,7 @@ from pathlib import Path
 
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.models import ImageType
+from rapid.definitions.pipeline.models import base_pipeline_name
 from rapid.definitions.pipeline_kinds import JobKind
 from rapid.errors import NotFoundError, RapidError, StoreError
 from rapid.job_queue.models import PROMPT, Job
@@ -51,10 +52,11 @@ class RawReader:
         return RawRemovedError(raw_uri=job.raw_uri)
 
     def find_stored_results(self, job: Job) -> list[DetectorResult]:
-        """Return the result that a job would replace, in a list."""
+        """Return the result that a job would replace or extend, in a list."""
         key = job.batch
+        pipeline = base_pipeline_name(key.pipeline) or key.pipeline
         return self._results.results(
-            key.exposure_id, camera=job.camera, run=key.run, pipeline=key.pipeline, detector=job.detector
+            key.exposure_id, camera=job.camera, run=key.run, pipeline=pipeline, detector=job.detector
         )
 
 

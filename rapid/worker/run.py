@@ -247,23 +247,13 @@ class PipelineRunner:
         PayloadError
             Raised by a payload for a failure it understands.
         """
-        usable = pipeline
-        if pipeline and optional_steps:
-            if pipeline.config_hash not in self._usable_by_config:
-                self._usable_by_config[pipeline.config_hash] = drop_unusable_steps(pipeline)
-            usable, errors = self._usable_by_config[pipeline.config_hash]
-            optional_steps.errors |= errors
-
+        usable = self.select_usable_steps(pipeline, optional_steps) if pipeline and optional_steps else pipeline
         prepared = self.prepare(raw, pipeline=usable, camera=camera, calibs=calibs)
         frame = prepared.frame
         if get_excluded_amps is not None:
             frame.excluded_amps = get_excluded_amps(prepared.info)
 
-        n_required = count_required_steps(prepared.pipeline) if optional_steps else len(prepared.payloads)
-        required, optional = prepared.payloads[:n_required], prepared.payloads[n_required:]
-        timings = run_payloads(frame, required, needs_variance=self.needs_variance or bool(optional))
-        if optional_steps:
-            timings |= optional_steps.run(frame, optional, lambda one: run_payloads(frame, [one], needs_variance=True))
+        timings = self.run_steps(prepared, optional_steps)
         if frame.camera.has_close_ups and frame.detector.id == frame.camera.witness_detector:
             add_close_ups(frame)
 
@@ -271,6 +261,26 @@ class PipelineRunner:
         run = self.describe(prepared, timings, run_label=run_label)
         run.result.provenance.failed_steps = failed_steps
         return run
+
+    def select_usable_steps(self, pipeline: Pipeline, optional_steps: OptionalSteps) -> Pipeline:
+        """Return a pipeline without the optional steps that cannot be created, and record their errors."""
+        if pipeline.config_hash not in self._usable_by_config:
+            self._usable_by_config[pipeline.config_hash] = drop_unusable_steps(pipeline)
+        usable, errors = self._usable_by_config[pipeline.config_hash]
+        optional_steps.errors |= errors
+        return usable
+
+    def run_steps(
+        self, prepared: PreparedRun, optional_steps: OptionalSteps | None, *, n_done: int = 0
+    ) -> dict[str, float]:
+        """Run the payloads that follow the first ``n_done``, and return their durations."""
+        frame = prepared.frame
+        n_required = count_required_steps(prepared.pipeline) if optional_steps else len(prepared.payloads)
+        required, optional = prepared.payloads[n_done:n_required], prepared.payloads[n_required:]
+        timings = run_payloads(frame, required, needs_variance=self.needs_variance or bool(optional))
+        if optional_steps:
+            timings |= optional_steps.run(frame, optional, lambda one: run_payloads(frame, [one], needs_variance=True))
+        return timings
 
     def prepare(
         self, raw: RawInput, *, pipeline: Pipeline | None, camera: Camera | None, calibs: Calibs | None = None

@@ -13,7 +13,7 @@ from rapid.definitions.camera.models import Camera
 from rapid.definitions.pipeline.models import AFTERBURNER_SUFFIX, base_pipeline_name
 from rapid.definitions.pipeline.store import is_calib_build_pipeline
 from rapid.job_queue.client import JobQueue
-from rapid.job_queue.models import BatchKey, BatchState
+from rapid.job_queue.models import STEP_KEY, BatchKey, BatchState
 from rapid.stores.products.directory import DirectoryStore
 from rapid.stores.results.due_jobs import DueJobStore
 from rapid.stores.results.models import SETTLED, DetectorState, ExposureSummary
@@ -186,7 +186,11 @@ class RawStateChecker:
             unexpected = final_states[exposure_id].finished - set(raws)
             if unexpected:
                 yield f"{exposure_id}: results of raws that never came: {sorted(unexpected)}"
-        failed_jobs = [job for job in self._job_queue.dead_letters(QUERY_LIMIT) if job.detector is not None]
+        failed_jobs = [  # The failure of an optional step is stored in its result.
+            job
+            for job in self._job_queue.dead_letters(QUERY_LIMIT)
+            if job.detector is not None and STEP_KEY not in job.error
+        ]
         if len(failed_jobs) != len(self._results.failures(self._camera, limit=QUERY_LIMIT)):
             yield f"{len(failed_jobs)} dead letters, but not as many failures in the results store"
 

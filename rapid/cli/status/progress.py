@@ -1,9 +1,10 @@
 """`rapid status FILE_OR_EXPOSURE`: describe the progress of one raw or exposure, and what delays it."""
 
+import contextlib
 import os
 import re
 from collections import Counter
-from collections.abc import Iterator, Mapping
+from collections.abc import Collection, Iterable, Iterator, Mapping
 from pathlib import Path
 
 from rapid.cli.exposure_names import resolve_exposures
@@ -16,20 +17,21 @@ from rapid.cli.status.verdict import StatusVerdict
 from rapid.cli.stores import Stores
 from rapid.coordination.health.reader import read_findings
 from rapid.coordination.health.reports import read_present_code
-from rapid.coordination.inputs.outdated import OutdatedResults
+from rapid.coordination.inputs.outdated import OutdatedResults, list_code_changes
 from rapid.coordination.requests.models import PROMPT
 from rapid.coordination.verdicts.decide import make_current_verdict
 from rapid.coordination.verdicts.reader import QueueNews, read_queue_news, read_situation
 from rapid.definitions.exposure.detector_files import split_uri
 from rapid.definitions.exposure.expected_detectors import describe_measured_rows
 from rapid.definitions.pipeline.code import CodeByStage
-from rapid.errors import NotFoundError, StoreError
+from rapid.definitions.pipeline.store import default_pipeline_registry
+from rapid.errors import NotFoundError, RapidError, StoreError
 from rapid.job_queue.commands import MAX_RECENT
 from rapid.job_queue.waiting import explain_waiting_jobs
 from rapid.outside.arrival.decide import FileKind, classify_file
 from rapid.outside.arrival.inspect_file import inspect_file
 from rapid.outside.arrival.raw_locator import RawLocator
-from rapid.stores.results.models import DetectorStatus
+from rapid.stores.results.models import DetectorStatus, ExposureSummary
 
 
 def describe_progress(file_or_exposure: str, stores: Stores) -> list[str]:
@@ -91,8 +93,7 @@ def _describe_exposure(exposure_id: int, stores: Stores) -> Iterator[str]:
             yield from StatusVerdict(current, summary.verdict, summary.info).describe()
         if measured_rows_note := describe_measured_rows(summary.metrics.get("measured_fraction"), summary.control):
             yield measured_rows_note
-    outdated = OutdatedResults(stores.results, stores.camera, _read_present_code(stores))
-    yield from dict.fromkeys(filter(None, map(outdated.describe, summaries.values())))
+    yield from _describe_outdated(stores, summaries.values())
     statuses_by_pipeline = {pipeline: summary.detectors for pipeline, summary in summaries.items()}
     delay_reasons: list[str] = []
     if not summaries or not all(summary.n_finished == len(summary.detectors) for summary in summaries.values()):
@@ -120,6 +121,26 @@ def _read_news(stores: Stores) -> QueueNews:
         return stores.job_queue.connection.run(read_queue_news(stores.job_queue))
     except StoreError:
         return QueueNews(stoppage=None)
+
+
+def _describe_outdated(stores: Stores, summaries: Collection[ExposureSummary]) -> Iterator[str]:
+    running_code = _read_present_code(stores)
+    code = running_code or _describe_installed_code(stores, summaries)
+    outdated = OutdatedResults(stores.results, stores.camera, code)
+    yield from dict.fromkeys(filter(None, map(outdated.describe, summaries)))
+    if not running_code and any(list_code_changes(summary, code) for summary in summaries):
+        yield "No worker runs, so it was compared with the payloads and pipelines that this command finds."
+
+
+def _describe_installed_code(stores: Stores, summaries: Iterable[ExposureSummary]) -> CodeByStage:
+    from rapid.worker.registry import describe_code  # It imports the payloads.
+
+    code = {}
+    for stage in {stage for summary in summaries if summary.provenance for stage in summary.provenance.code}:
+        with contextlib.suppress(RapidError):  # A payload need not be installed where the command runs.
+            if pipeline := default_pipeline_registry().get(stage):
+                code[stage] = [describe_code(pipeline, stores.camera.raw_format)]
+    return code
 
 
 def _read_present_code(stores: Stores) -> CodeByStage:

@@ -86,6 +86,7 @@ def join_results(base: DetectorResult, after: DetectorResult) -> DetectorResult:
         payloads=afterburner_provenance.payloads,
         settings=afterburner_provenance.settings,
         packages=afterburner_provenance.packages,
+        failed_steps=afterburner_provenance.failed_steps,
         read_results=afterburner_provenance.read_results,
         metrics=sorted(after.metrics),
         amp_metrics=amp_metrics,

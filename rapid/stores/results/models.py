@@ -72,6 +72,7 @@ class _CodeProvenance(NoExtraFieldsModel):
         dict, "Checksum of each payload's resolved settings, before a request changes any. Absent in old results."
     )
     packages: dict[str, str] = _record_of_inputs(dict, "Version of each distribution whose plugins it has used.")
+    failed_steps: dict[str, str] = _record_of_inputs(dict, "The error of each optional step whose output it lacks.")
 
     @property
     def code(self) -> Code | None:
@@ -99,7 +100,6 @@ class Provenance(_CodeProvenance):
     applied: list[str] = Field(default_factory=list, description="Corrections applied, in order.")
     calibs: dict[str, str] = Field(default_factory=dict, description="Calib ids used, by kind.")
     excluded_amps: list[str] = _record_of_inputs(list, "The amplifiers that an exclusion has masked.")
-    failed_steps: dict[str, str] = _record_of_inputs(dict, "The error of each optional step whose output it lacks.")
     read_results: dict[str, str] = _record_of_inputs(dict, READ_RESULTS)
     step_metrics: list[str] = _record_of_inputs(list, "The metrics that focal-plane steps have added.")
     raw: str = Field(description="URI of the raw.")
@@ -112,6 +112,11 @@ class Provenance(_CodeProvenance):
     afterburner: AfterburnerProvenance | None = Field(
         default=None, description="Provenance of an afterburner's numbers; None if there are none."
     )
+
+    @property
+    def all_failed_steps(self) -> dict[str, str]:
+        """The errors of its optional steps and of those of its afterburner."""
+        return self.failed_steps | (self.afterburner.failed_steps if self.afterburner else {})
 
 
 class SummaryProvenance(NoExtraFieldsModel):

@@ -1,6 +1,7 @@
 """The example of a site's package, with an afterburner that reads another exposure, a focal-plane step and an analysis."""
 
 import contextlib
+import json
 import os
 import shutil
 import tomllib
@@ -20,8 +21,10 @@ from rapid.reports.page import IllustratedReport, render_reports
 from rapid.reports.report import night_report
 from rapid.stores.products.store import open_products
 from rapid.stores.results.store import open_results, open_results_in
+from replay.playing.recorded_site import serve_folder
 from replay.pytest_plugin import play_night
 from tests.support.fleet import CAMERA, open_fleet
+from tests.support.fork_server import run_rapid
 from tests.support.night import make_plan, take_all
 from tests.support.waiting import wait_until
 
@@ -87,8 +90,33 @@ def test_the_plot_and_the_report_have_the_wind_and_broken_parts_change_no_verdic
     assert [one.first_verdict for one in broken.summaries] == [one.first_verdict for one in night.summaries]
     assert "mistyped" in broken.describe_failures()
     with open_results_in(broken.folder / "data") as results:
-        assert "mistyped" in results.summaries(camera.name)[0].metrics["psf_panel_note"]
+        summary, products = results.summaries(camera.name)[0], open_products(str(broken.folder / "data/products"))
+        assert all("mistyped" in summary.metrics[f"{step}_note"] for step in ("persistence", "psf_panel"))
+        assert b"psf_panel.py" in products.get(summary.products["psf_panel_traceback"])
         assert "mistyped" in night_report(camera, results, 20261120).analyses[0].error
+
+
+def test_a_recording_has_the_telemetry_that_its_night_has_read(package, tmp_path, monkeypatch):
+    night = play(tmp_path / "live", monkeypatch)
+    telemetry = tmp_path / "live-definitions/telemetry"
+    environment = os.environ | {
+        "RAPID_DATA": str(night.folder / "data"),
+        "RAPID_CAMERA": night.recording.manifest.camera,
+        "RAPID_TELEMETRY": json.dumps(serve_folder(telemetry, {})),
+    }
+    arguments = ("--from-results", 20261120, "--raws", night.folder / "raws", "--out", tmp_path / "recording")
+    recorded = run_rapid("replay", "record", *arguments, env=environment)
+    assert recorded.returncode == 0, recorded.stderr
+    shutil.rmtree(telemetry)
+
+    replayed = play_night(tmp_path / "replay", monkeypatch, recording=tmp_path / "recording")
+    replayed.assert_matches()
+    with open_results_in(replayed.folder / "data") as results:
+        camera = load_camera(night.recording.manifest.camera)
+        assert "m/s in 3 exposures." in night_report(camera, results, 20261120).analyses[0].text
+        shaken = results.summaries(camera.name)[0].metrics
+    assert shaken["wind_m_per_s"] == pytest.approx(14.0, abs=1.5)
+    assert shaken["mount_motion_image_degradation_arcsec"] == pytest.approx(0.5, rel=0.1)
 
 
 def add_saturated_stars(folder: Path) -> dict[int, Path]:
