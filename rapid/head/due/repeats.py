@@ -1,6 +1,7 @@
 """Enqueue the difference between the wanted and the stored inputs of one batch."""
 
 import asyncio
+import math
 from collections.abc import Sequence
 from datetime import timedelta
 
@@ -11,6 +12,7 @@ from rapid.base.runtime.mappings import select_keys
 from rapid.coordination.inputs.differences import Difference, Input
 from rapid.definitions.exposure.ids import exposure_id_to_day_obs
 from rapid.definitions.exposure.times import as_utc
+from rapid.definitions.pipeline.models import Pipeline
 from rapid.definitions.pipeline.store import reads_guider_files
 from rapid.head.batch_specs import make_afterburner_spec
 from rapid.head.batch_tracker import StoredBatch
@@ -191,8 +193,8 @@ class BatchRepeater:
         if not due:
             await self._remember(stage, Attempts(ended=ended))
             return None
-        if _is_recently_partial(summary):
-            return Waiting(Wait.WORK)  # The afterburner should run once, on all results.
+        if (remaining_s := _find_wait_for_all_results_s(summary, batch.stored.pipeline)) > 0:
+            return Waiting(Wait.WORK, max_s=remaining_s)  # The afterburner should run once, on all results.
         if stage.not_before and (remaining_s := (stage.not_before - utc_now()).total_seconds()) > 0:
             return Waiting(Wait.WORK, max_s=remaining_s)
         if not self._schedule.has_room(lane):
@@ -251,8 +253,9 @@ def _list_deferred(summary: ExposureSummary) -> set[int]:
     return {detector for detector, status in summary.detectors.items() if status.state is DetectorState.SUPERSEDED}
 
 
-def _is_recently_partial(summary: ExposureSummary) -> bool:
-    is_partial = any(status.state in UNSETTLED for status in summary.detectors.values())
-    return is_partial and bool(
-        summary.gathered_at and utc_now() - as_utc(summary.gathered_at) < PARTIAL_SUMMARY_TIMEOUT
-    )
+def _find_wait_for_all_results_s(summary: ExposureSummary, pipeline: Pipeline) -> float:
+    """Return the time for which an afterburner still waits for a partial summary. A deadline in ``needs`` shortens it."""
+    if summary.gathered_at is None or not any(status.state in UNSETTLED for status in summary.detectors.values()):
+        return 0.0
+    limit_s = min(PARTIAL_SUMMARY_TIMEOUT.total_seconds(), pipeline.needs.wait_s if pipeline.needs else math.inf)
+    return limit_s - (utc_now() - as_utc(summary.gathered_at)).total_seconds()
