@@ -30,9 +30,7 @@ def list_reported_analyses(results: ResultsStore, camera: str, day_obs: int) -> 
     with contextlib.suppress(RapidError):  # A report can be read in spite of a mistake in a site's file.
         hidden = {analysis.name for analysis in default_pipeline_registry().analyses if not analysis.report}
     runs = ScheduledAnalysisStore(results.engine).list_runs(camera, day_obs)
-    return list(
-        {run.name: run for run in runs if (run.text or run.error or run.plots) and run.name not in hidden}.values()
-    )
+    return list({run.name: run for run in runs if (run.has_report or run.error) and run.name not in hidden}.values())
 
 
 def read_analysis_files(runs: list[AnalysisRun], products: ProductsStore) -> dict[str, AnalysisFiles]:

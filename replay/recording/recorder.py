@@ -292,7 +292,7 @@ class Recorder:
             created_s = times.to_queue_time_s(record.created_ms / 1000)
             if record.spec is None or not (belongs_to_night or (created_s >= begin_s and not record.members)):
                 continue
-            if is_scheduled(record.spec.client_key):
+            if is_scheduled(record.source, record.spec.client_key):
                 continue  # The head of a replay submits its own.
             yield RequestEvent(
                 at_s=self._to_night_seconds(created_s * 1000, begin_s),

@@ -16,11 +16,14 @@ from rapid.definitions.exposure.times import tai_to_utc
 from rapid.definitions.pipeline.code import make_settings_checksum
 from rapid.definitions.pipeline.declarations import ScheduledAnalysis
 from rapid.definitions.pipeline.store import default_pipeline_registry
+from rapid.errors import StoreError
 from rapid.head.services.protocol import LeaderService, ServiceSettings
+from rapid.outside.telemetry.point_files import name_copy_of_analysis
 from rapid.stores.alerts.night_state import NightStateStore
+from rapid.stores.products.store import ProductsStore, open_products
 from rapid.stores.results.due_jobs import DueJobStore
 from rapid.stores.results.night import iter_summaries
-from rapid.stores.results.scheduled_analyses import AnalysisRun, ScheduledAnalysisStore, make_client_key
+from rapid.stores.results.scheduled_analyses import SOURCE, AnalysisRun, ScheduledAnalysisStore, make_client_key
 from rapid.stores.results.store import ResultsStore
 
 POLL_INTERVAL_S = 2.0
@@ -57,6 +60,15 @@ class AnalysisSchedule:
         for day_obs in self._results.list_days(self._camera.name)[:N_NIGHTS] if self._analyses else ():
             yield from (run.name for run in self._runs.list_runs(self._camera.name, day_obs) if run.is_open)
 
+    def remove_superseded(self, products: ProductsStore) -> None:
+        """Delete the interim runs that a later one has replaced, with their files."""
+        name = self._camera.name
+        for day_obs in self._results.list_days(name)[:N_NIGHTS]:
+            for run in self._runs.list_superseded(name, day_obs):
+                for key in (*run.plots.values(), *run.tables.values(), name_copy_of_analysis(name, run.request_id)):
+                    products.delete(key)
+                self._runs.forget(name, run)
+
     def _make_request(
         self, analysis: ScheduledAnalysis, day_obs: int, last: AnalysisRun | None, *, is_final: bool
     ) -> Iterator[RequestSpec]:
@@ -80,7 +92,8 @@ class AnalysisSchedule:
             for summary in iter_summaries(self._results, self._camera.name, day_obs=day_obs):
                 if summary.is_sky and (begin := tai_to_utc(summary.metadata.begin)):
                     times += [begin, begin + timedelta(seconds=max(summary.metadata.exposure_time_s or 0.0, 1.0))]
-                    versions.append((summary.exposure, summary.pipeline, summary.version, summary.n_afterburned))
+                    metrics = make_settings_checksum(summary.metrics)  # Afterburners and later steps add to a version.
+                    versions.append((summary.exposure, summary.pipeline, summary.version, metrics))
             span = (min(times), max(times)) if times else None
             self._nights[day_obs] = stamp, span, make_settings_checksum(sorted(versions))
         return self._nights[day_obs][1:]
@@ -108,8 +121,12 @@ class ScheduledAnalyses(LeaderService):
         """Submit the requests that are due until cancelled."""
         schedule = AnalysisSchedule(self._results, self._camera, self._context.registry.analyses)
         queue = AsyncRequestQueue(self._job_queue.connection, self._camera.name)
+        assert self._context.settings.analyses is not None  # noqa: S101 - it is enabled
+        products = open_products(self._context.settings.analyses.products)
         while True:
             await asyncio.sleep(POLL_INTERVAL_S)
             for spec in await asyncio.to_thread(lambda: list(schedule.list_due(utc_now()))):
+                with contextlib.suppress(StoreError):  # The next run tries again.
+                    await asyncio.to_thread(schedule.remove_superseded, products)
                 with contextlib.suppress(QueueFullError):  # It is still due at the next look.
-                    await queue.post(spec, by="schedule", door="rule")
+                    await queue.post(spec, by="schedule", door=SOURCE)

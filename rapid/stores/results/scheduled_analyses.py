@@ -1,5 +1,7 @@
 """The runs of the analyses that a schedule starts. They are requests, whose client keys name their nights."""
 
+from typing import Final
+
 import sqlalchemy as sa
 from pydantic import Field
 
@@ -8,6 +10,7 @@ from rapid.stores.results import schema
 from rapid.stores.results.sql import SqlStore
 
 KEY_PREFIX = "schedule"
+SOURCE: Final = "rule"
 FINAL, INTERIM = "final", "interim"
 
 
@@ -25,15 +28,20 @@ class AnalysisRun(FrozenModel):
     tables: dict[str, str] = Field(default_factory=dict, description="Keys of CSV files in the products store.")
     error: str = ""
 
+    @property
+    def has_report(self) -> bool:
+        """Whether it has ended with something to show."""
+        return bool(self.text or self.plots or self.tables)
+
 
 def make_client_key(day_obs: int, name: str, inputs: str, *, is_final: bool) -> str:
     """Return the key of a request, which keeps a new leader from submitting it again."""
     return f"{KEY_PREFIX}:{day_obs}:{FINAL if is_final else INTERIM}:{inputs}:{name[:64]}"
 
 
-def is_scheduled(client_key: str | None) -> bool:
-    """Return whether a schedule has submitted the request with a client key."""
-    return client_key is not None and client_key.startswith(f"{KEY_PREFIX}:")
+def is_scheduled(source: str, client_key: str | None) -> bool:
+    """Return whether a schedule has submitted a request."""
+    return source == SOURCE and client_key is not None and client_key.startswith(f"{KEY_PREFIX}:")
 
 
 class ScheduledAnalysisStore(SqlStore):
@@ -43,7 +51,8 @@ class ScheduledAnalysisStore(SqlStore):
         """Return the runs of a night, oldest first."""
         columns = schema.request.c
         is_of_night = columns.client_key.startswith(f"{KEY_PREFIX}:{day_obs}:")
-        statement = sa.select(schema.request).where(columns.camera == camera, is_of_night)
+        is_of_schedule = columns.document["source"].as_string() == SOURCE  # A client can choose any key.
+        statement = sa.select(schema.request).where(columns.camera == camera, is_of_night, is_of_schedule)
 
         runs = []
         for row in self._fetch(statement.order_by(columns.created_ms, columns.id)):
@@ -62,3 +71,17 @@ class ScheduledAnalysisStore(SqlStore):
                 )
                 runs.append(run)
         return runs
+
+    def list_superseded(self, camera: str, day_obs: int) -> list[AnalysisRun]:
+        """Return the interim runs of a night after which the same analysis has given a report."""
+        runs = [run for run in self.list_runs(camera, day_obs) if not run.is_open]
+        last_report = {run.name: number for number, run in enumerate(runs) if run.has_report}
+        return [run for number, run in enumerate(runs) if not run.is_final and number < last_report.get(run.name, 0)]
+
+    def forget(self, camera: str, run: AnalysisRun) -> None:
+        """Remove a run from the archive."""
+        columns = schema.request.c
+        with self._begin() as connection:
+            connection.execute(
+                schema.request.delete().where(columns.camera == camera, columns.request_id == run.request_id)
+            )
