@@ -1,9 +1,7 @@
 """Make templates: resample calibrated images of one band onto sky tiles, and average them with transients clipped."""
 
-import tempfile
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
-from pathlib import Path
 from typing import Any
 
 import numpy as np
@@ -22,7 +20,7 @@ from payloads.measured import as_finite_float
 from payloads.quality.measure import measure_quality
 from payloads.quantiles import median
 from rapid.base.runtime.lru_cache import LruCache
-from rapid.base.runtime.scratch import find_scratch_folder
+from rapid.base.runtime.scratch import make_scratch_folder
 from rapid.base.text.plurals import pluralize
 from rapid.errors import PayloadError
 
@@ -151,9 +149,9 @@ def _build_tile(
     geometry = make_tile_geometry(empty_report.tile, store.metadata.scale_arcsec)
     shape = (geometry.height, geometry.width)
     inputs: list[dict[str, Any]] = []
-    with tempfile.TemporaryDirectory(prefix="rapid-templates-", dir=find_scratch_folder()) as folder:
+    with make_scratch_folder("rapid-templates-") as folder:
         values, variances, quality = (
-            np.memmap(Path(folder) / name, dtype=dtype, mode="w+", shape=(len(exposure_groups), *shape))
+            np.memmap(folder / name, dtype=dtype, mode="w+", shape=(len(exposure_groups), *shape))
             for name, dtype in (("values", np.float32), ("variances", np.float32), ("quality", np.uint8))
         )
         weights = np.zeros(len(exposure_groups))

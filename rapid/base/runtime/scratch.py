@@ -1,10 +1,16 @@
 """Choose the folder for large scratch files. The usual temporary folder is often a small file system in memory."""
 
 import contextlib
+import fcntl
 import os
 import shutil
+import socket
 import tempfile
+from collections.abc import Iterator
 from pathlib import Path
+
+LOCK_NAME = f"{socket.gethostname()}.lock"
+"""The file that is locked while a temporary folder is in use. Locks need not reach other machines."""
 
 _candidates = [Path("/var/tmp")]  # noqa: S108 - by convention it is on a disk, and `tempfile` makes the files
 
@@ -21,6 +27,23 @@ def find_scratch_folder() -> Path:
             if folder.is_dir() and os.access(folder, os.W_OK):
                 return folder
     return Path(tempfile.gettempdir())
+
+
+@contextlib.contextmanager
+def make_scratch_folder(prefix: str) -> Iterator[Path]:
+    """Make a temporary folder, and remove those with the same prefix that this user's killed processes have left."""
+    parent = find_scratch_folder()
+    for lock_path in parent.glob(f"{prefix}*/{LOCK_NAME}"):
+        with contextlib.suppress(OSError), lock_path.open("r+") as lock:
+            fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
+            if lock_path.parent.lstat().st_uid == os.getuid():
+                shutil.rmtree(lock_path.parent)
+
+    with tempfile.TemporaryDirectory(prefix=prefix, dir=parent) as name, (Path(name) / "new.lock").open("w") as lock:
+        with contextlib.suppress(OSError):  # Without locks, the folder is never taken for abandoned.
+            fcntl.flock(lock, fcntl.LOCK_EX)
+            Path(lock.name).rename(Path(name) / LOCK_NAME)
+        yield Path(name)
 
 
 def describe_full_folder(error: OSError) -> str:

@@ -11,7 +11,7 @@ import typer
 
 from payloads.verdict.grades import KEPT_GRADES, Judgement
 from rapid.base.runtime.process_start import with_startup
-from rapid.base.runtime.scratch import find_scratch_folder
+from rapid.base.runtime.scratch import make_scratch_folder
 from rapid.cli.file_choice import (
     AsCsv,
     ByTargetOption,
@@ -115,10 +115,10 @@ def judge(
     settings = make_settings(inherit_from_running_system=False, requirements=requirements)
     cache_folder = CacheFolder.of_user(settings.judge_cache_mb) if cache else None
     others: list[Path] = []
-    with tempfile.TemporaryDirectory(prefix="rapid-judge-", dir=find_scratch_folder()) as temporary_folder:
+    with make_scratch_folder("rapid-judge-") as temporary_folder:
         with show_status("Reading headers"):
             cameras, file_problems = sort_by_camera(
-                paths, Path(temporary_folder) / "cameras", camera=camera, others=others, cache=cache_folder
+                paths, temporary_folder / "cameras", camera=camera, others=others, cache=cache_folder
             )
         for note in describe_other_files(others):
             print_note(note)
@@ -138,7 +138,7 @@ def judge(
             cameras,
             settings,
             output,
-            folder=Path(temporary_folder),
+            folder=temporary_folder,
             n_workers=workers,
             solves=solve,
             cache=cache_folder,
