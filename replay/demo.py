@@ -41,7 +41,7 @@ from rapid.errors import ConfigurationError, StoreError
 from rapid.head.calibs.decide import MIN_SEQUENCE_LENGTH
 from rapid.job_queue.client import JobQueue
 from rapid.judging.hindsight import judge_whole_night
-from rapid.reports.page import render_report
+from rapid.reports.page import IllustratedReport, render_reports
 from rapid.reports.report import night_report
 from rapid.stores.calibs.store import CalibStore
 from rapid.stores.results.models import ExposureSummary
@@ -415,10 +415,8 @@ class Demo:
         summaries = results.summaries(self.simulator.camera.name, day_obs=self.plan.day_obs, limit=10_000)
         camera, day_obs = self.simulator.camera, self.plan.day_obs
         hindsight = judge_whole_night(results, camera.name, day_obs, requirements=self.settings.requirements)
-        report = render_report(
-            night_report(camera, results, day_obs, hindsight=hindsight, requirements=self.settings.requirements)
-        )
-        (self.folder / "report.html").write_text(report, encoding="utf-8")
+        report = night_report(camera, results, day_obs, hindsight=hindsight, requirements=self.settings.requirements)
+        (self.folder / "report.html").write_text(render_reports([IllustratedReport(report)]), encoding="utf-8")
         by_exposure = {
             candidate.exposure: candidate
             for candidate in summaries

@@ -4,7 +4,6 @@ from payloads.plugin import PayloadConfig
 from rapid.gather.focal_plane import FocalPlane, StepSite
 from rapid.gather.guiders import add_guider_metrics
 from rapid.gather.seeing_monitor import SeeingMonitor
-from rapid.gather.summary_maker import SummaryStep
 from rapid.gather.sweep import add_donut_pair, add_focus_sweep
 from rapid.gather.verification import VerificationStep
 from rapid.gather.visit_pipeline import VisitPipelineStep
@@ -20,23 +19,15 @@ class _PackagedStep:
     def __init__(self, config: PayloadConfig) -> None:
         self.config = config
 
-    @property
-    def _add(self) -> SummaryStep:
-        raise NotImplementedError
-
-    def run(self, plane: FocalPlane) -> None:
-        """Add to the summary, if it is of a kind that this step is for."""
-        self._add(plane.summary, plane.results_store, plane.products_store)
-
 
 class DonutPair(_PackagedStep):
     """Measures the focus offset from the two sides of focus."""
 
     name, combines_pairs = "donut_pair", True
 
-    @property
-    def _add(self) -> SummaryStep:
-        return add_donut_pair
+    def run(self, plane: FocalPlane) -> None:
+        """Pair an exposure of donuts with the other side of focus."""
+        add_donut_pair(plane.summary, plane.results_store, plane.products_store)
 
 
 class JointWavefront(_PackagedStep):
@@ -51,9 +42,9 @@ class JointWavefront(_PackagedStep):
         if self._process and expects_wavefronts(site.camera):
             self._process.start()
 
-    @property
-    def _add(self) -> SummaryStep:
-        return self._fit
+    def run(self, plane: FocalPlane) -> None:
+        """Fit the wavefront, if the exposure completes a pair."""
+        self._fit(plane.summary, plane.results_store, plane.products_store)
 
     def interrupt(self) -> None:
         """End the running fits, so that other gathers take over their summaries."""
@@ -79,9 +70,9 @@ class Seeing(_PackagedStep):
             self._monitor.check()
             self._monitor.read()
 
-    @property
-    def _add(self) -> SummaryStep:
-        return self._monitor
+    def run(self, plane: FocalPlane) -> None:
+        """Add the seeing during the exposure."""
+        self._monitor(plane.summary, plane.results_store, plane.products_store)
 
     async def close(self) -> None:
         """Stop reading."""
@@ -93,9 +84,9 @@ class FocusSweep(_PackagedStep):
 
     name = "focus_sweep"
 
-    @property
-    def _add(self) -> SummaryStep:
-        return add_focus_sweep
+    def run(self, plane: FocalPlane) -> None:
+        """Fit the sweep to which the exposure belongs, if there is one."""
+        add_focus_sweep(plane.summary, plane.results_store, plane.products_store)
 
 
 class Guiders(_PackagedStep):
@@ -103,9 +94,9 @@ class Guiders(_PackagedStep):
 
     name = "guiders"
 
-    @property
-    def _add(self) -> SummaryStep:
-        return add_guider_metrics
+    def run(self, plane: FocalPlane) -> None:
+        """Add the image motion, if the exposure has guide stars."""
+        add_guider_metrics(plane.summary, plane.results_store, plane.products_store)
 
 
 class Verification(_PackagedStep):
@@ -117,9 +108,9 @@ class Verification(_PackagedStep):
         """Take the site's thresholds."""
         self._verify = VerificationStep(site.thresholds)
 
-    @property
-    def _add(self) -> SummaryStep:
-        return self._verify
+    def run(self, plane: FocalPlane) -> None:
+        """Add the outcome of the tests, if the pipeline has any."""
+        self._verify(plane.summary, plane.results_store, plane.products_store)
 
 
 class VisitPipeline(_PackagedStep):
@@ -131,9 +122,9 @@ class VisitPipeline(_PackagedStep):
         """Prepare the queues of the tasks."""
         self._visits = VisitPipelineStep(site.products, memory_mb=site.visit_memory_mb)
 
-    @property
-    def _add(self) -> SummaryStep:
-        return self._visits
+    def run(self, plane: FocalPlane) -> None:
+        """Run the tasks, if the pipeline has any."""
+        self._visits(plane.summary, plane.results_store, plane.products_store)
 
     async def close(self) -> None:
         """End the processes of the tasks."""

@@ -37,7 +37,7 @@ class IllustratedReport:
     """A report with its thumbnails, which are ``data:`` URLs by exposure id, and with the files of its analyses."""
 
     report: NightReport
-    pictures: Mapping[int, str]
+    pictures: Mapping[int, str] = field(default_factory=dict)
     analysis_files: Mapping[str, AnalysisFiles] = field(default_factory=dict)
 
     @classmethod
@@ -96,14 +96,10 @@ def render_handover(
     return template.render(handover=handover, link_to=link_to, next_pattern=next_pattern, is_beside_log=is_beside_log)
 
 
-def render_report(
-    report: NightReport,
-    *,
-    link_to: str = "",
-    problems: Sequence[str] = (),
-    pictures: Mapping[int, str] | None = None,
+def render_reports(
+    nights: Sequence[IllustratedReport], *, link_to: str = "", problems: Sequence[str] = (), with_handover: bool = True
 ) -> str:
-    """Return a report as HTML.
+    """Return the reports of one or more nights as one HTML file.
 
     Parameters
     ----------
@@ -111,16 +107,7 @@ def render_report(
         Address of a display, without the last slash; exposures then link to their pages there. Empty for no links.
     problems
         Warnings about invalid parameters in the page's URL, shown at the top.
-    pictures
-        Thumbnails as ``data:`` URLs by exposure id, from `rapid.reports.thumbnails`.
     """
-    return render_reports([IllustratedReport(report, pictures or {})], link_to=link_to, problems=problems)
-
-
-def render_reports(
-    nights: Sequence[IllustratedReport], *, link_to: str = "", problems: Sequence[str] = (), with_handover: bool = True
-) -> str:
-    """Return the reports of one or more nights as one HTML file. The options are those of `render_report`."""
     laid_out = [_lay_out(night, link_to=link_to, with_handover=with_handover) for night in nights]
     return _ENVIRONMENT.get_template("report.html").render(nights=laid_out, link_to=link_to, problems=problems)
 

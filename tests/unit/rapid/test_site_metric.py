@@ -19,7 +19,7 @@ from rapid.publish.metric_stores.documents import make_documents
 from rapid.publish.rubintv.channels import load_catalogue
 from rapid.publish.rubintv.decide import make_row
 from rapid.publish.rubintv.night_report import draw_figure, list_figures, report_texts
-from rapid.reports.page import render_report
+from rapid.reports.page import IllustratedReport, render_reports
 from rapid.reports.report import night_report
 from rapid.reports.rollup import roll_up
 from rapid.stores.nightlog.night import Night
@@ -78,7 +78,7 @@ def test_night_reports_show_it(summaries, tmp_path):
     assert [(statistics.title, statistics.unit, statistics.median) for statistics in report.quality] == [
         (TITLE, "Jy", 3.75)
     ]
-    assert f"{TITLE} through the night, 2 exposures" in render_report(report)
+    assert f"{TITLE} through the night, 2 exposures" in render_reports([IllustratedReport(report)])
 
 
 def test_rubintv_and_consdb_receive_it(summaries):

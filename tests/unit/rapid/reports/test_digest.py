@@ -11,7 +11,7 @@ from payloads.verdict.models import Cause, Evidence
 from payloads.verdict.verdict import Judgement, Verdict
 from rapid.definitions.camera.store import load_camera
 from rapid.reports.keepers import graded_exposures
-from rapid.reports.page import render_report
+from rapid.reports.page import IllustratedReport, render_reports
 from rapid.reports.report import night_report
 from rapid.reports.text import describe_report
 from rapid.stores.exclusions.bad_exposures import BadExposureStore
@@ -132,7 +132,7 @@ def test_page_terminal_and_list_of_raws_agree_and_count_what_observers_rejected(
     assert rejects == [
         (one.name, one.reason) for one in graded_exposures(results, "LSSTCam", DAY) if one.grade == "bad"
     ]
-    page = render_report(report)
+    page = render_reports([IllustratedReport(report)])
     assert "<M31>" not in page
     assert page.count('aria-label="Timeline of 4 exposures"') == 1
     for text in (html.unescape(page), describe_report(report)):

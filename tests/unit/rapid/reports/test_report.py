@@ -5,7 +5,7 @@ from datetime import UTC, datetime, timedelta
 
 import pytest
 
-from rapid.reports.page import render_report
+from rapid.reports.page import IllustratedReport, render_reports
 from rapid.reports.report import night_report
 from rapid.stores.nightlog.models import Flag
 from rapid.stores.nightlog.store import NightLog
@@ -28,7 +28,7 @@ def test_a_night_without_exposures_is_empty_and_says_so(results):
     report = night_report(CAMERA, results, DAY, now=NOW)
     assert (report.n_exposures, report.counts, report.quality, report.series) == (0, [], [], [])
     assert report.efficiency.open_fraction == 0.0
-    assert "No exposures were taken this night." in render_report(report)
+    assert "No exposures were taken this night." in render_reports([IllustratedReport(report)])
 
 
 def test_an_exposure_without_a_start_time_counts_towards_the_open_shutter(results):
@@ -150,12 +150,14 @@ def test_the_page_is_self_contained_and_escapes_comments(results):
     )
     report = night_report(CAMERA, results, DAY, now=NOW)
     assert report.flags == {DAY * 100_000 + 1: Flag.JUNK}
-    page = render_report(report)
+    page = render_reports([IllustratedReport(report)])
     assert "&lt;script&gt;alert(1)" in page
     assert not re.search(r"<script|src=|<link(?! rel=\"icon\" href=\"data:,\")|url\(|@import", page)
     assert re.findall(r"<title>(\d+): (.*?)</title>", page) == [("000001", "0.8"), ("000002", "0.9")]
     assert "href=" not in page.split("<main>")[1]
-    assert f'href="http://here/exposure/{DAY * 100_000 + 1}"' in render_report(report, link_to="http://here")
+    assert f'href="http://here/exposure/{DAY * 100_000 + 1}"' in render_reports(
+        [IllustratedReport(report)], link_to="http://here"
+    )
 
 
 def test_a_json_report_reads_back(results):
