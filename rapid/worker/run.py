@@ -23,12 +23,13 @@ from rapid.definitions.camera.models import Camera
 from rapid.definitions.camera.readout_modes import camera_in_mode
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.exposure.byte_ranges import Content, compute_checksum
-from rapid.definitions.exposure.compressed_files import MAX_HELD_BYTES, open_content
+from rapid.definitions.exposure.compressed_files import open_content
 from rapid.definitions.exposure.detector_files import extract_file_name
 from rapid.definitions.exposure.fits_header import scan
 from rapid.definitions.exposure.formats import FitsFormat, choose_format
 from rapid.definitions.exposure.models import ExposureInfo, ImageType
 from rapid.definitions.exposure.naming import parse_raw_name
+from rapid.definitions.exposure.scratch_files import MAX_HELD_BYTES
 from rapid.definitions.metric_values import convert_metrics
 from rapid.definitions.pipeline.code import Code
 from rapid.definitions.pipeline.models import Pipeline, PipelineRegistry

@@ -8,22 +8,18 @@ import bz2
 import hashlib
 import io
 import lzma
-import os
-import tempfile
 import zlib
 from collections.abc import Callable, Iterator
 from functools import lru_cache
-from typing import IO, Any
+from typing import Any
 
-from rapid.base.runtime.scratch import find_scratch_folder
-from rapid.definitions.exposure.byte_ranges import ByteRanges, Content, FileRanges
+from rapid.definitions.exposure.byte_ranges import ByteRanges, Content
+from rapid.definitions.exposure.scratch_files import MAX_HELD_BYTES, keep_scratch_file, open_scratch_file
 from rapid.errors import CorruptRawError, TruncatedRawError
 
 XISF_SIGNATURE = b"XISF0100"
 MAX_DECOMPRESSED_BYTES = 1 << 31
 """Maximum size of a decompressed file, 2 GiB. Three colours of 151 million floats take 1.7 GiB."""
-MAX_HELD_BYTES = 1 << 27
-"""Size above which the content of a file is read in ranges instead of being held in memory."""
 DECOMPRESS_CHUNK_BYTES = 1 << 22
 """Maximum number of bytes that are decompressed at a time."""
 FIRST_CHUNK_BYTES = 1 << 16
@@ -141,17 +137,6 @@ def decompress_chunks(read: Callable[[int, int], bytes]) -> Iterator[bytes]:
             if chunk:
                 yield chunk
         position -= len(decompressor.unused_data)
-
-
-def open_scratch_file() -> IO[bytes]:
-    """Return a file without a name, for a content that is too large for memory."""
-    return tempfile.TemporaryFile(prefix="rapid-expanded-", dir=find_scratch_folder())
-
-
-def keep_scratch_file(file: IO[bytes]) -> FileRanges:
-    """Return what has been written to a scratch file, which may then be closed."""
-    file.flush()
-    return FileRanges(os.fdopen(os.dup(file.fileno()), "rb"))
 
 
 def open_content(data: Content, *, max_held_bytes: int = MAX_HELD_BYTES) -> Content:

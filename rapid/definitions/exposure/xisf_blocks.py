@@ -4,14 +4,10 @@ Source: the XISF 1.0 specification, section 10, https://pixinsight.com/doc/docs/
 """
 
 import base64
-import ctypes
-import importlib
 import io
-import mmap
 import zlib
 from collections.abc import Callable, Iterator, Sequence
 from functools import cache, partial
-from types import ModuleType
 from typing import IO
 from xml.etree.ElementTree import Element
 
@@ -26,7 +22,12 @@ from rapid.definitions.exposure.byte_ranges import (
     compute_checksum,
     iter_chunks,
 )
-from rapid.definitions.exposure.compressed_files import MAX_HELD_BYTES, keep_scratch_file, open_scratch_file
+from rapid.definitions.exposure.scratch_files import (
+    MAX_HELD_BYTES,
+    keep_scratch_file,
+    make_scratch_buffer,
+    open_scratch_file,
+)
 from rapid.errors import CorruptRawError, NotFitsError, RapidError, TruncatedRawError
 
 MAX_SUBBLOCKS = 4096
@@ -34,9 +35,6 @@ MAX_SUBBLOCKS = 4096
 
 MAX_ITEM_BYTES = 64
 """Maximum size of the items of a shuffled block. A sample has at most 8 bytes."""
-
-MAX_LZ4_BYTES = (1 << 31) - 1
-"""The largest size that the library of LZ4 can be told."""
 
 _HASH_BY_NAME = {"sha1": "sha1", "sha256": "sha256", "sha512": "sha512", "sha3256": "sha3_256", "sha3512": "sha3_512"}
 """The algorithms of checksums, by their names without a hyphen."""
@@ -189,14 +187,6 @@ class _Unshuffled(ByteRanges):
         return data[offset % self._item_size :][:length]
 
 
-def _import_codec(module: str) -> ModuleType:
-    try:
-        return importlib.import_module(module)
-    except ImportError:
-        package = module.partition(".")[0]
-        raise NotFitsError(f"the compression of this XISF file needs a package: pip install {package}") from None
-
-
 def _decompress_zlib(data: Content, _size: int) -> Iterator[bytes]:
     decompressor = zlib.decompressobj()
     for chunk in iter_chunks(data):
@@ -209,36 +199,25 @@ def _decompress_zlib(data: Content, _size: int) -> Iterator[bytes]:
 
 
 def _decompress_lz4(data: Content, size: int) -> Iterator[bytes]:
-    """Decompress a block of LZ4, which cannot be done in parts. A large one is expanded within a mapped scratch file.
+    """Decompress a block of LZ4, which cannot be done in parts. It is placed before its content in one buffer."""
+    import cramjam  # Few files need it.
 
-    The package's own function would need memory for the block and for two copies of its content. It is used only if
-    the block is small, or if the package does not export the function of its C library.
-    """
-    decompress = _import_codec("lz4.block").decompress
-    in_place = getattr(ctypes.CDLL(decompress.__self__.__file__), "LZ4_decompress_safe", None)
-    if in_place is None or size <= MAX_HELD_BYTES:
-        yield decompress(data[:], uncompressed_size=size)
-        return
-    if max(len(data), size) > MAX_LZ4_BYTES:
-        raise ValueError(f"a block of LZ4 has at most {MAX_LZ4_BYTES:,} bytes")
-
-    in_place.argtypes = ctypes.c_void_p, ctypes.c_void_p, ctypes.c_int, ctypes.c_int
-    with open_scratch_file() as file:
-        file.writelines(iter_chunks(data))
-        # The space is taken now, because a full disk would kill a process that writes to a mapping.
-        file.writelines(bytes(min(CHUNK_BYTES, size - start)) for start in range(0, size, CHUNK_BYTES))
-        file.flush()
-        with mmap.mmap(file.fileno(), len(data) + size) as mapping:
-            address = ctypes.addressof(ctypes.c_char.from_buffer(mapping))
-            n_bytes = in_place(address, address + len(data), len(data), size)
-        if n_bytes < 0:
-            raise ValueError("the block of LZ4 is not valid")
-        content = keep_scratch_file(file)
-    yield from map(bytes, iter_chunks(content, len(data), len(data) + n_bytes))
+    buffer = memoryview(make_scratch_buffer(len(data) + size))
+    stored, content = buffer[: len(data)], buffer[len(data) :]
+    for start in range(0, len(data), CHUNK_BYTES):
+        stored[start : start + CHUNK_BYTES] = data[start : start + CHUNK_BYTES]
+    n_bytes = cramjam.lz4.decompress_block_into(stored, content, size)
+    for start in range(0, n_bytes, CHUNK_BYTES):
+        yield bytes(content[start : min(start + CHUNK_BYTES, n_bytes)])
 
 
 def _decompress_zstd(data: Content, _size: int) -> Iterator[bytes]:
-    reader = _import_codec("zstandard").ZstdDecompressor().stream_reader(ContentFile(data))
+    try:
+        import zstandard
+    except ImportError:
+        raise NotFitsError("the compression of this XISF file needs a package: pip install zstandard") from None
+
+    reader = zstandard.ZstdDecompressor().stream_reader(ContentFile(data))
     while chunk := reader.read(CHUNK_BYTES):
         yield chunk
 

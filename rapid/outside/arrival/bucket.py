@@ -20,8 +20,8 @@ import structlog
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.byte_ranges import CHUNK_BYTES, Content, FileRanges
 from rapid.definitions.exposure.common_keys import has_rubin_headers
-from rapid.definitions.exposure.compressed_files import MAX_HELD_BYTES
 from rapid.definitions.exposure.detector_files import split_uri
+from rapid.definitions.exposure.scratch_files import MAX_HELD_BYTES
 from rapid.errors import NotFoundError, RawError, SharedBeginError, StoreError, UnsupportedFormatError
 from rapid.outside.arrival.bucket_listing import (
     ALL_DAYS,

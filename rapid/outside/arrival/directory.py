@@ -36,9 +36,9 @@ from rapid.base.runtime.progress import Stage, StageProgress
 from rapid.base.runtime.tasks import cancel
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.byte_ranges import FileRanges
-from rapid.definitions.exposure.compressed_files import MAX_HELD_BYTES
 from rapid.definitions.exposure.detector_files import split_uri
 from rapid.definitions.exposure.ignored_folders import is_ignored_folder
+from rapid.definitions.exposure.scratch_files import MAX_HELD_BYTES
 from rapid.errors import ConfigurationError, NotFoundError, Retry, SharedBeginError, Store, StoreError
 from rapid.outside.arrival.decide import FileAction, FileKind, FileState, SettleTimes, classify_file, decide_file
 from rapid.outside.arrival.exposure_numbers import EnqueuedRawsReader, SequenceNumberAssigner
