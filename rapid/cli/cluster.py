@@ -7,6 +7,7 @@ import sys
 import threading
 from contextlib import AbstractContextManager, nullcontext
 from datetime import UTC, datetime
+from functools import partial
 from pathlib import Path
 from typing import Annotated, Any
 
@@ -210,6 +211,10 @@ def rollout(
     all_roles: Annotated[
         bool, typer.Option("--all-roles", help="Then update every other group and role that has the same image.")
     ] = False,
+    back: Annotated[
+        bool,
+        typer.Option("--back", help="Take a plugin back from all roles: the head first, and without a comparison."),
+    ] = False,
     changes_values: Annotated[
         bool, typer.Option("--changes-values", help="Other measurements are intended: compare only times and failures.")
     ] = False,
@@ -244,7 +249,7 @@ def rollout(
         )
     camera_name = stores.camera.name
     canary = choose_canary(worker_group, stores.camera)
-    is_compared = bool(exposures and canary.detectors)
+    is_compared = bool(exposures and canary.detectors) and not back
     earlier_exposures = recent_exposures(stores.results, camera_name, max(2 * exposures, 6)) if is_compared else []
     if is_compared and len(earlier_exposures) < 2:
         raise ConfigurationError(
@@ -266,13 +271,19 @@ def rollout(
             report=_print_progress,
         )
 
-    followers = list_followers(cluster, worker_group) if all_roles else []
+    followers = list_followers(cluster, worker_group) if all_roles or back else []
     with contextlib.suppress(StoreError):  # The workers would only be named as differing from the head.
         for one in (worker_group, *followers):
             stores.job_queue.execute(announce_rollout, one.name)
-    outcome = roll_out(cluster, worker_group, image, canary, observe_canary, timeout_s=timeout, report=_print_progress)
-    if outcome.is_done:
-        outcome = update_followers(cluster, worker_group, followers, image, timeout_s=timeout, report=_print_progress)
+    update = partial(update_followers, cluster, image=image, timeout_s=timeout, report=_print_progress)
+    if back:  # The head must stop enqueueing the plugin's jobs while the workers can still run them.
+        outcome = update([], [*reversed(followers), worker_group])
+    else:
+        outcome = roll_out(
+            cluster, worker_group, image, canary, observe_canary, timeout_s=timeout, report=_print_progress
+        )
+        if outcome.is_done:
+            outcome = update([worker_group], followers)
     if not outcome.is_done:
         print(f"{worker_group.name}: stays with {worker_group.image}: {outcome.reason}")
         raise typer.Exit(1)

@@ -142,7 +142,7 @@ def test_a_plugin_is_shipped_during_the_night_and_taken_back(night: ClusterNight
         "the plugin's metric",
     )
 
-    night.site.run(f"rapid cluster rollout science {NEW} --all-roles --exposures 0")
+    night.site.run(f"rapid cluster rollout science {NEW} --back")
     night.wait_for_pods()
     assert {night.pod(role).image for role in roles} == {NEW}
     assert not any(result.provenance.afterburner for result in night.read_results(night.check_next_exposure()))

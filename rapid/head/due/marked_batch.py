@@ -12,7 +12,7 @@ from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.times import as_utc
 from rapid.definitions.pipeline.code import make_settings_checksum, name_focal_plane_stage
 from rapid.definitions.pipeline.declarations import Needs
-from rapid.definitions.pipeline.models import Pipeline, PipelineRegistry
+from rapid.definitions.pipeline.models import AFTERBURNER_SUFFIX, Pipeline, PipelineRegistry
 from rapid.head.due.attempts import Attempts
 from rapid.job_queue.models import PROMPT, BatchKey
 from rapid.stores.calibs.chooser import CalibChooser
@@ -74,7 +74,9 @@ class MarkedBatch:
 
     @property
     def is_called_off(self) -> bool:
-        """Whether it belongs to a run that needs no afterburners any more."""
+        """Whether it needs no afterburner any more, because its pipeline has none, or its request was ended."""
+        if self.stored.pipeline.after is None:
+            return True
         if self.jobs.key.run == PROMPT:
             return False
         return self.request is None or self.request.state in {
@@ -109,12 +111,13 @@ class MarkedBatchReader:
             differences = stored.list_differences(trusts_summary=not (jobs.differences or jobs.attempt_marks))
             jobs.differences += [one for one in differences if self._is_repeated_unasked(one, without_raws)]
 
-        afterburner = None
+        afterburner, after_key = None, key.model_copy(update={"pipeline": pipeline.name + AFTERBURNER_SUFFIX})
+        attempt_marks = _select_marks(dormant, after_key, DueReason.TRIED)
         if pipeline.after and (key.run == PROMPT or pipeline.after_runs == "every"):
-            after_key = key.model_copy(update={"pipeline": pipeline.after.name})
-            attempt_marks = _select_marks(dormant, after_key, DueReason.TRIED)
             afterburner = Stage(after_key, pipeline.after, [], attempt_marks)
             self._compare_afterburner(afterburner, stored)
+        elif attempt_marks:  # It has been removed since it was enqueued.
+            afterburner = Stage(after_key, pipeline, [], attempt_marks)
 
         request = None if key.run == PROMPT else RequestArchive(self._results.engine).by_run(camera, key.run)
         returned = {

@@ -217,7 +217,7 @@ class BatchRepeater:
 
     async def _call_off(self, stage: Stage, state: BatchState | None) -> None:
         if state is not None:
-            reasons = dict.fromkeys(state.expected - state.finished, f"{stage.key.run} was called off")
+            reasons = dict.fromkeys(state.expected - state.finished, "its afterburner was called off")
             await self._job_queue.settle(stage.key, DetectorState.EXCLUDED, reasons)
         await self._remember(stage, Attempts())
 

@@ -223,18 +223,18 @@ def list_followers(cluster: Cluster, first: Workload) -> list[Workload]:
 
 def update_followers(
     cluster: Cluster,
-    first: Workload,
+    earlier: Sequence[Workload],
     followers: Sequence[Workload],
     image: str,
     *,
     timeout_s: float,
     report: ProgressCallback,
 ) -> RolloutResult:
-    """Give further workloads the image that a first one has got. If one cannot start, all get their former image back."""
-    updated = [first]
+    """Give further workloads the image that the earlier ones have got. If one cannot start, all get their former image back."""
+    updated = list(earlier)
     try:
         for group in followers:
-            report(f"{group.name} follows, with {pluralize(group.n_desired, 'pod')}")
+            report(f"{group.name} is next, with {pluralize(group.n_desired, 'pod')}")
             updated.append(group)
             cluster.set_image(group, image)
             wait_until_settled(cluster, group.name, timeout_s=timeout_s, fail_on_startup_error=True)

@@ -358,14 +358,16 @@ def test_a_plugin_reaches_every_role_or_none(cluster: Cluster, node: HollowNode,
     assert followers[-1].component == "head"
 
     followers.sort(key=lambda group: group.name == BACKLOG)  # It alone has pods here, and so fails after all others.
-    result = update_followers(cluster, first, followers, image, timeout_s=TIMEOUT_S, report=lambda _: None)
+    result = update_followers(cluster, [first], followers, image, timeout_s=TIMEOUT_S, report=lambda _: None)
     assert result.is_done is (image != "rapid:broken")
     names = {group.name for group in followers}
     expected = {image if result.is_done else first.image}
     assert {group.image for group in cluster.groups() if group.name in names} == expected
     assert {pod.image for pod in cluster.pods() if pod.group == BACKLOG} == expected
 
-    assert update_followers(cluster, first, followers, first.image, timeout_s=TIMEOUT_S, report=lambda _: None).is_done
+    assert update_followers(
+        cluster, [first], followers, first.image, timeout_s=TIMEOUT_S, report=lambda _: None
+    ).is_done
 
 
 def test_a_failing_pod_reports_its_reason(cluster: Cluster, node: HollowNode) -> None:

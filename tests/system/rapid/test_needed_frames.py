@@ -6,6 +6,7 @@ from collections.abc import Iterator
 import pytest
 from astropy.io import fits
 
+from rapid.stores.results.due_jobs import DueJobStore
 from rapid.stores.results.store import open_results
 from tests.support.fleet import CAMERA, Fleet, open_fleet
 from tests.support.night import make_plan, take_all
@@ -87,6 +88,28 @@ def test_a_job_waits_for_its_pair_without_holding_up_anything_else(fleet):
     for detector in (CORNER, CENTRE):
         night.wait_until_read((1, detector), (2, detector))
         night.wait_until_read((2, detector), (1, detector))
+
+
+def test_a_head_without_the_afterburner_calls_off_its_queued_jobs(fleet):
+    night = StagedNight(fleet, "{exposures: group, wait_s: 10}")
+    night.deliver(2)
+    fleet.wait_for_summary(night.ids[1])
+    for name in ("worker-a", "worker-b"):
+        fleet.kill(name)
+    with open_results(str(fleet.folder / "data/results.sqlite")) as results:
+        marks = DueJobStore(results.engine)
+        wait_until(lambda: marks.list_dormant(CAMERA, run="prompt", exposure=night.ids[1]), "the enqueued afterburner")
+
+    fleet.kill("head")
+    fleet.write("pipelines/site.yaml", "pipelines: []")
+    fleet.start("head")
+    wait_until(
+        lambda: not any(queue.backlog for queue in fleet.job_queue.status().queues), "an empty queue", timeout_s=60
+    )
+    fleet.start("worker-a")
+    night.deliver(3)
+    fleet.wait_for_summary(night.ids[2])
+    assert fleet.job_queue.dead_letters() == []
 
 
 def test_a_job_runs_without_a_late_ccd_and_again_with_it(fleet):
