@@ -9,7 +9,8 @@ from payloads.measured import FAILURE_PREFIX
 from payloads.plugin import Frame, Payload
 from rapid.base.runtime.plugins import PAYLOADS, is_packaged, list_entry_points
 from rapid.definitions.metric_values import convert_metrics
-from rapid.definitions.pipeline.models import JobKind, Pipeline
+from rapid.definitions.pipeline.models import Pipeline
+from rapid.definitions.pipeline_kinds import JobKind
 from rapid.errors import RapidError, Retry
 from rapid.job_queue.models import STEP_KEY
 from rapid.stores.products.naming import check_key

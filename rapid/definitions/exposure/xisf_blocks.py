@@ -8,7 +8,7 @@ import io
 import zlib
 from collections.abc import Callable, Iterator, Sequence
 from functools import cache, partial
-from typing import IO
+from typing import IO, cast
 from xml.etree.ElementTree import Element
 
 import numpy as np
@@ -217,7 +217,7 @@ def _decompress_zstd(data: Content, _size: int) -> Iterator[bytes]:
     except ImportError:
         raise NotFitsError("the compression of this XISF file needs a package: pip install zstandard") from None
 
-    reader = zstandard.ZstdDecompressor().stream_reader(ContentFile(data))
+    reader = zstandard.ZstdDecompressor().stream_reader(cast("IO[bytes]", ContentFile(data)))
     while chunk := reader.read(CHUNK_BYTES):
         yield chunk
 
