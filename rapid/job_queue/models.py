@@ -70,7 +70,7 @@ class WorkerMode(StrEnum):
     """Which jobs workers take.
 
     Waiting workers take only current jobs, and consuming ones also take backlog. Preempting workers do too, but kill a
-    backlog job when a current one arrives.
+    backlog job when a current one arrives. An afterburner gives way in every mode.
     """
 
     WAITING = "waiting"

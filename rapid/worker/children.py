@@ -1,6 +1,6 @@
 """Start, replace and stop the child processes in which one worker runs its payloads (science code).
 
-A worker has one active process. In the preempting mode, where the job of an older exposure is killed to make room for
+A worker has one active process. If a long afterburner or the job of an older exposure may be killed to make room for
 a new exposure, it also keeps a spare process that has already loaded its payloads. No process outlives its worker, and
 no job waits for an old process to exit.
 """

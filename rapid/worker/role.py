@@ -25,6 +25,7 @@ from rapid.base.runtime.store_probe import StoreProbe, find_unavailable
 from rapid.base.runtime.tasks import background_tasks, cancel, run_unless_set, run_until_first_ends
 from rapid.coordination.health.self_check import SelfCheck
 from rapid.definitions.camera.models import Camera
+from rapid.definitions.pipeline_kinds import JobKind
 from rapid.errors import LeaseLostError, RapidError, Retry, StoreError
 from rapid.job_queue.client import AsyncJobQueue
 from rapid.job_queue.failed_jobs import report_failed_steps
@@ -51,6 +52,9 @@ T = TypeVar("T")
 
 CLAIM_TIMEOUT_S = 30.0
 """Timeout of one claim [s]; then the worker claims again."""
+
+SHORT_AFTERBURNER_S = 2.0
+"""Duration up to which it is quicker to let an afterburner end than to replace its process [s]."""
 
 CHILD_START_S = 600.0
 """Time that a job may wait for a new child, which may have to compile its kernels [s]."""
@@ -128,6 +132,7 @@ class Worker:
         self._claim_sizer = ClaimSizer()
         self._metrics = metrics or get_served_metrics(WorkerMetrics)
         self._mode = WorkerMode.CONSUMING
+        self._has_long_afterburners = False
         self._lease_renewed_s = 0.0
         self._job_timer = JobTimer()
         self._step_faults = StepFaults()
@@ -251,6 +256,8 @@ class Worker:
             attempt = self._step_faults.record_fault(attempt, outcome.faulty_step, outcome.error, lost_s=lost_s)
             outcome = await self._run_in_child(attempt, other_jobs, stop)
         self._step_faults.record_result(outcome.result.timings if outcome.result else {})
+        if outcome.reply and job.batch.job_kind is JobKind.AFTERBURNER:
+            self._has_long_afterburners = time.monotonic() - begin_s > SHORT_AFTERBURNER_S
         self._job_timer.end(outcome.reply)
         return outcome if outcome.is_lease_lost else await self._store_result(job, outcome, other_jobs)
 
@@ -407,7 +414,7 @@ class Worker:
         watchers: set[asyncio.Task[Any]] = {job_task, lease_task}
         preemption_task: asyncio.Task[None] | None = None
         if job.priority is Priority.BACKLOG:
-            preemption_task = asyncio.create_task(self._orders.wait_for_preemption(job))
+            preemption_task = asyncio.create_task(self._wait_for_preemption(job))
             watchers.add(preemption_task)
         drain_task = asyncio.create_task(self._wait_for_drain_timeout(stop))
         watchers.add(drain_task)
@@ -441,6 +448,15 @@ class Worker:
         finally:
             await cancel(*watchers)
 
+    async def _wait_for_preemption(self, job: Job) -> None:
+        """Wait until a job has to give way. Outside the preempting mode, a short afterburner may end first."""
+        is_afterburner = job.batch.job_kind is JobKind.AFTERBURNER
+        if is_afterburner and self._mode is not WorkerMode.PREEMPTING and not self._has_long_afterburners:
+            await asyncio.sleep(SHORT_AFTERBURNER_S)
+            self._has_long_afterburners = True
+            self._set_mode(self._mode)
+        await self._orders.wait_for_preemption(job)
+
     async def _renew_leases(self, job: Job, other_jobs: tuple[Job, ...]) -> None:
         """Renew the leases until that of the running job is lost."""
         lease_ms = job.lease_ms
@@ -471,9 +487,9 @@ class Worker:
         await asyncio.sleep(self._drain_s)
 
     def _set_mode(self, mode: WorkerMode) -> None:
-        """Set the worker's mode. In the preempting mode, keep a spare child with its payloads loaded."""
+        """Set the worker's mode. If its jobs are likely to be preempted, keep a spare child with its payloads loaded."""
         self._mode = mode
-        self._children.keep_spare(is_wanted=mode is WorkerMode.PREEMPTING)
+        self._children.keep_spare(is_wanted=mode is WorkerMode.PREEMPTING or self._has_long_afterburners)
 
     async def _shut_down(self) -> None:
         await self._children.stop_all()

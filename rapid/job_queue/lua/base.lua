@@ -37,6 +37,7 @@ local FROZEN_POLL_MS = 1000 -- polling interval while the clock is stopped
 local MIN_LEASE_MS = 1500 -- minimum lease in real time on a fast clock, because a process may have to wait for a CPU
 Base.EXPIRED_CODE = "expired" -- in place of the reason of a superseded detector whose job has left the backlog
 Base.BUILD_POOL = "build" -- the pool of jobs that combine exposures into calibs
+Base.AFTERBURNER_PATTERN = "_after$" -- matches the id of an afterburner's batch
 Base.SCORES_PER_NIGHT = 200000 -- two scores for each of a night's 100,000 exposure numbers
 Base.STARTING_MS = 30000 -- three times the interval between the reports of a starting worker
 Base.MAX_MISSED_LEASES = 3 -- a worker without a heartbeat for this many lease periods is removed

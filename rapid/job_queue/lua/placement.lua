@@ -28,7 +28,6 @@ local function describe_priority(c, pool, score)
     score = score,
     is_current = current,
     may_start = current or c.mode ~= "waiting",
-    may_preempt = current and c.mode == "preempting",
   }
 end
 
@@ -82,7 +81,7 @@ local function place_jobs(c, batch, detectors, pool, score, score_of_detector)
       owner.score = job_score
     else
       Placement.append_pair(owner.reserved, job_score, job)
-      owner.is_preempted = owner.is_preempted or priority.may_preempt
+      owner.is_preempted = owner.is_preempted or priority.is_current
     end
   end
   return pinned, owners, pooled
@@ -105,7 +104,7 @@ local function assign_pinned_job(c, pool, job)
 
   redis.call("ZADD", c.P .. "pinned:" .. pool .. ":" .. job.detector, priority.score, job.id)
   for id in string.gmatch(job.pins, "[^,]+") do
-    if priority.may_preempt and Queues.order_preempt(c, id, pool) then
+    if priority.is_current and Queues.order_preempt(c, id, pool) then
       break
     end
   end
@@ -123,7 +122,10 @@ local function reserve_jobs(c, batch, pool, owners, grace_ms)
       Placement.append_pair(owner_of_job, reserved[i + 1], id)
     end
     if grace_ms > 0 and owner and owner.is_preempted then
-      Queues.order_preempt(c, id, pool)
+      -- A waiting worker takes the job after grace_ms, which is better than ending an afterburner.
+      if c.mode == "preempting" or redis.call("EXISTS", c.P .. "parked:" .. pool) == 0 then
+        Queues.order_preempt(c, id, pool)
+      end
     end
   end
   Base.call_many("HSET", c.P .. "owners:" .. pool, owner_of_job)
@@ -182,8 +184,8 @@ local function serve_handed_over_jobs(c, pool)
   return started
 end
 
--- Give jobs of the handover queue and of the common queue to waiting workers. In the preempting mode, also ask busy
--- workers to give up backlog jobs. Returns the number of started jobs.
+-- Give jobs of the handover queue and of the common queue to waiting workers. Also ask busy workers to give up
+-- backlog jobs for the current ones that remain. Returns the number of started jobs.
 function Placement.serve_common_queue(c, pool)
   local P, started = c.P, serve_handed_over_jobs(c, pool)
   local queue, parked = P .. "queue:" .. pool, P .. "parked:" .. pool
@@ -209,7 +211,7 @@ function Placement.serve_common_queue(c, pool)
       redis.call("ZREM", parked, id)
     end
   end
-  if c.mode == "preempting" then
+  if redis.call("EXISTS", P .. "stealable:" .. pool) == 1 then
     local wanted = redis.call("ZCOUNT", queue, Queues.min_current_score(c, pool), "+inf")
       - redis.call("ZCARD", P .. "preempting:" .. pool)
     while wanted > 0 do

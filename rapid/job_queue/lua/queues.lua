@@ -167,7 +167,8 @@ function Queues.lease_to_parked_worker(c, jobs, worker, pool, score)
   Queues.send_to_worker(c, worker.id, Queues.lease(c, jobs, worker, pool, score))
 end
 
--- Ask a worker to give up its backlog job. Returns whether it was asked.
+-- Ask a worker to give up its backlog job. Returns whether it was asked. Outside the preempting mode, only an afterburner
+-- gives way, because it may run for minutes.
 function Queues.order_preempt(c, id, pool)
   local P = c.P
   local fields = Base.read_fields(P .. "worker:" .. id, "jobs", "class", "preempt", "pools")
@@ -175,6 +176,9 @@ function Queues.order_preempt(c, id, pool)
     return false
   end
   local batch, detector = Base.split_job(fields.jobs)
+  if c.mode ~= "preempting" and not string.find(batch, Base.AFTERBURNER_PATTERN) then
+    return false
+  end
   local token = string.match(redis.call("HGET", P .. "leases:" .. batch, detector) or "", "^(%d+)|")
   if not token then
     return false

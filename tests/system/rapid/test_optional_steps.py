@@ -91,6 +91,29 @@ def test_a_mistake_in_an_afterburner_costs_only_its_own_output_and_raises_one_al
     wait_until(lambda: list_alerts("resolve"), "the end of the alert")
 
 
+def test_an_afterburner_that_hangs_gives_way_to_new_exposures_and_ends_once_it_is_mended(fleet):
+    afterburner = "afterburner: [{payload: site}], after_time_limit_s: 3600"
+    fleet.write("pipelines/site.yaml", f"pipelines: [{{name: quicklook, extends: quicklook, {afterburner}}}]")
+    fleet.set_fault("all", "hangs")
+    for name in ("head", "gather", "worker-a"):
+        fleet.start(name)
+    fleet.wait_until_started()
+
+    def is_in_afterburner() -> bool:
+        return any("_after" in job for worker in fleet.job_queue.status().workers for job in worker.jobs)
+
+    summaries = []
+    for _ in range(3):
+        summaries.append(fleet.wait_for_summary(fleet.take()))
+        wait_until(is_in_afterburner, "the afterburner")
+    assert all(summary.verdict and not summary.n_afterburned for summary in summaries)
+
+    fleet.set_fault("all", "")
+    summaries.append(fleet.wait_for_summary(fleet.take()))
+    wait_until(lambda: all(fleet.wait_for_summary(one.exposure).n_afterburned for one in summaries), "all afterburners")
+    assert fleet.job_queue.dead_letters() == []
+
+
 def test_the_failure_of_a_required_payload_is_no_bad_sky(fleet):
     fleet.set_fault("all", "library")
     start(fleet, is_required=True)

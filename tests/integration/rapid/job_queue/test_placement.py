@@ -275,6 +275,27 @@ def test_in_other_modes_nobody_is_preempted(job_queue: JobQueue) -> None:
     assert not job_queue.heartbeat("w0", job).preempt
 
 
+@pytest.mark.parametrize("role", ["any", "owner", "pinned"])
+def test_in_every_mode_an_afterburner_gives_way(job_queue: JobQueue, role: str) -> None:
+    run_once(job_queue, 5, ["w0"], range(1))
+    job_queue.post(make_spec(5, [0], key=make_key(5, "quicklook_after"), priority=Priority.BACKLOG))
+    job = job_queue.claim(worker(pinned=frozenset({0})) if role == "pinned" else worker())
+    job_queue.post(make_spec(6, [7 if role == "any" else 0]))
+    assert job_queue.heartbeat("w0", job).preempt
+    assert job_queue.preempted(job).batch == make_key(6)
+
+
+def test_an_afterburner_goes_on_if_another_worker_is_free(job_queue: JobQueue) -> None:
+    run_once(job_queue, 5, ["busy"], range(1))
+    job_queue.post(make_spec(5, [0], key=make_key(5, "quicklook_after"), priority=Priority.BACKLOG))
+    job = job_queue.claim(worker("busy"))
+    assert job_queue.claim(worker("free")) is None
+    job_queue.post(make_spec(6, [0]))
+    assert not job_queue.heartbeat("busy", job).preempt
+    job_queue.advance_clock(GRACE_MS)
+    assert job_queue.claim(worker("free")).batch == make_key(6)
+
+
 def test_concurrent_workers_lose_and_duplicate_no_job(make_job_queue: Callable[..., JobQueue]) -> None:
     job_queue = make_job_queue()
     n_exposures, names = 6, [f"w{i}" for i in range(8)]
