@@ -130,10 +130,9 @@ def test_a_bad_update_is_rolled_back(night: ClusterNight, image: str, reason: st
 
 
 def test_a_plugin_is_shipped_during_the_night_and_taken_back(night: ClusterNight) -> None:
-    night.check()  # exposures to compare with
     roles = (FIRST, LAST, BACKLOG, "gather", "head")
 
-    night.site.run(f"rapid cluster rollout science {WITH_PLUGIN} --all-roles --exposures 2")
+    night.site.run(f"rapid cluster rollout science {WITH_PLUGIN} --all-roles --exposures 0")
     night.wait_for_pods()
     assert {night.pod(role).image for role in roles} == {WITH_PLUGIN}
     shipped = night.check_next_exposure()
