@@ -35,13 +35,22 @@ from rapid.publish.consdb_conventions import (
     select_columns,
     spell_column,
 )
-from rapid.publish.consdb_rows import VERDICT_KEYS, VERDICT_TABLE, Row, has_task_statistics, load_columns, make_tables
+from rapid.publish.consdb_rows import (
+    VERDICT_KEYS,
+    VERDICT_TABLE,
+    Row,
+    has_task_statistics,
+    load_columns,
+    make_tables,
+    make_withdrawn_rows,
+)
 from rapid.publish.delivery import ResultsDestination
 from rapid.publish.messages import DeferredError, OutboxMessage
 from rapid.publish.rubintv.night import dump
 from rapid.redaction import describe_server, hide_secrets, list_url_secrets
 from rapid.stores.products.store import ProductsStore
 from rapid.stores.results.models import DetectorResult, ExposureSummary
+from rapid.stores.results.raw_changes import REVISION_KEY
 
 log = structlog.get_logger()
 
@@ -120,6 +129,12 @@ class ConsDBClient(ResultsDestination):
             return None
         tables = make_tables(summary, results, self._column_metrics, self._products)
         identity = {"day_obs": summary.day_obs, "seq_num": summary.seq_num, "version": summary.version}
+        if summary.control.get(REVISION_KEY):
+            identity["has_new_raws"] = True
+        for table, rows in make_withdrawn_rows(summary, self._column_metrics).items():
+            identity["is_withdrawn"] = True
+            own = tables.get(table, {})
+            tables[table] = own | {key: row | own.get(key, {}) for key, row in rows.items()}
         return dump({**identity, "is_of_task": has_task_statistics(results), "tables": tables})
 
     def send(self, parcel: OutboxMessage, data: bytes) -> None:  # noqa: ARG002 - the exposure is given in `data`
@@ -170,9 +185,11 @@ class ConsDBClient(ResultsDestination):
         is_of_task = document.get("is_of_task", False)
 
         # Only an earlier version can have left outdated values, or the quick look in the columns of the task.
-        may_be_outdated = document["version"] > 1 or is_of_task
+        may_be_outdated = document["version"] > 1 or is_of_task or document.get("has_new_raws")
         empty = {name for row in rows.values() for name, value in row.items() if value is None and may_be_outdated}
-        task_markers = set() if is_of_task else select_columns(column_types, PSF_MODEL_COLUMNS)
+        task_markers = (
+            set() if is_of_task or document.get("is_withdrawn") else select_columns(column_types, PSF_MODEL_COLUMNS)
+        )
         names = sorted((empty & column_types.keys()) | task_markers)
 
         for detector, filled in self._find_filled(table, document["day_obs"], document["seq_num"], names).items():

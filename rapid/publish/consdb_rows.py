@@ -36,6 +36,7 @@ from rapid.publish.consdb_conventions import (
 from rapid.publish.science_detectors import is_science_summary
 from rapid.stores.products.store import ProductsStore
 from rapid.stores.results.models import DetectorResult, ExposureSummary
+from rapid.stores.results.raw_changes import REVISION_KEY
 
 log = structlog.get_logger()
 
@@ -261,6 +262,26 @@ def make_tables(
     return tables
 
 
+def make_withdrawn_rows(summary: ExposureSummary, columns: ConsDBColumns) -> dict[str, dict[str, Row]]:
+    """Return our columns of a visit without values, if the raws were corrected and the exposure is no visit any more.
+
+    ConsDB cannot delete a row, so the values that an earlier image type has left there can only be cleared.
+    """
+    if not summary.control.get(REVISION_KEY) or _is_visit(summary) or not is_science_summary(summary):
+        return {}
+    per_detector = {*columns.detector, *columns.visit, *EFFECTIVE_TIME, *TASK_STATISTICS_COLUMNS}
+    statistics = {f"{column}_{name}" for column in per_detector for name in (*VISIT_STATISTICS, *SUM_STATISTICS)}
+    totals = {f"{column}_total" for column in columns.visit_total}
+    return {
+        "visit1_quicklook": {"": dict.fromkeys(sorted(per_detector | statistics | totals | columns.whole.keys()))},
+        "ccdvisit1_quicklook": {str(detector): dict.fromkeys(sorted(per_detector)) for detector in summary.detectors},
+    }
+
+
+def _is_visit(summary: ExposureSummary) -> bool:
+    return summary.is_sky and summary.image_type != DEFOCUSED_IMAGE_TYPE
+
+
 def _list_measured(row: Row) -> set[str]:
     """Return the columns of a row that have a measurement."""
     filled = {name for name, value in row.items() if value is not None and not name.endswith("_id")}
@@ -274,7 +295,7 @@ def _make_all_rows(
     results, columns = add_effective_time(summary, results, add_task_statistics(results, columns))
     exposure_time_s = summary.metadata.exposure_time_s
     exposure_s = exposure_time_s if exposure_time_s is not None and exposure_time_s > 0 else None
-    is_visit = summary.is_sky and summary.image_type != DEFOCUSED_IMAGE_TYPE
+    is_visit = _is_visit(summary)
     visit_row = summary_values(summary, columns) if is_visit else {}
     tables: dict[str, dict[str, Row]] = {}
     if is_science_summary(summary):

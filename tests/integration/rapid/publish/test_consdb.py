@@ -320,3 +320,22 @@ def test_a_newer_version_replaces_the_rows(consdb, sink, results):
 def test_an_invalid_url_is_refused_by_name():
     with pytest.raises(ConfigurationError, match="publish_consdb"):
         ConsDBClient("consdb:8080")
+
+
+def test_the_values_of_a_visit_are_cleared_when_it_turns_out_to_be_a_dark(consdb, sink, results):
+    store_three_results(results)
+    detectors = dict.fromkeys(range(3), DetectorStatus(state=DetectorState.FINISHED))
+    counts = {"n_finished": 3, "n_expected": 3, "detectors": detectors}
+    send(sink, results, make_summary(12, **counts))
+    visit, ccd = consdb.rows["visit1_quicklook", 20261120, 12], consdb.rows["ccdvisit1_quicklook", 20261120, 12, 1]
+    assert (visit["psf_sigma_median"], ccd["psf_sigma"]) == pytest.approx((1.8, 1.8))
+
+    for detector in detectors:
+        results.put_result(make_result(12, detector, pipeline="dark", metrics={"image_median_electron": 2.0}))
+    dark = make_summary(12, pipeline="dark", image_type="dark", control={"raw_revision": 1}, **counts)
+    sink = Delivery(ConsDBClient(consdb.url, token="a-token", instrument="lsstcam"), results, camera="LSSTCam")
+    send(sink, results, dark)
+    assert np.isnan([visit["psf_sigma_median"], visit["psf_sigma_max"], ccd["psf_sigma"]]).all()
+    assert (visit["n_psf_star_total"], ccd["n_psf_star"], visit["n_inputs"]) == (0, 0, 3)
+    assert consdb.rows["ccdexposure_quicklook", 20261120, 12, 1]["postisr_pixel_median"] == 2.0
+    assert not sink.status.notes
