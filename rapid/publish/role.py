@@ -20,6 +20,7 @@ from rapid.base.runtime.clock import utc_now
 from rapid.base.runtime.outage import Outage
 from rapid.base.runtime.tasks import background_tasks, cancel, run_unless_set, wait_for_first
 from rapid.base.runtime.threads import in_thread
+from rapid.coordination.control.rubintv_owner import find_owner
 from rapid.coordination.publishing.status import DestinationStatus, PublishStatus, SentRow
 from rapid.coordination.publishing.store import put_sent, put_status
 from rapid.definitions.camera.store import load_camera
@@ -29,6 +30,7 @@ from rapid.errors import RapidError, StoreError
 from rapid.job_queue.client import AsyncJobQueue
 from rapid.job_queue.leadership import Leadership
 from rapid.job_queue.models import PROMPT, BatchKey, BatchState, Event, EventKind
+from rapid.job_queue.redis_errors import is_not_permitted
 from rapid.publish.destinations import RowSink
 from rapid.publish.metrics import PublishMetrics
 from rapid.publish.outbox import Outbox
@@ -417,7 +419,7 @@ class Publisher:
         has_active_jobs = False
         while True:
             try:
-                if self._cluster_status_interval_s is not None:
+                if self._cluster_status_interval_s is not None and await self._owns_cluster_status():
                     view = ClusterSnapshot(
                         await self._job_queue.status(), await self._newest_batches(), tuple(self._destinations())
                     )
@@ -437,6 +439,15 @@ class Publisher:
             if not has_active_jobs:
                 await wait_for_event(self._status_update_due, EVENT_READ_TIMEOUT_S)
             self._status_update_due.clear()
+
+    async def _owns_cluster_status(self) -> bool:
+        """Return whether no other camera of this Redis database obeys RubinTV, whose streams name no camera."""
+        try:
+            return await self._job_queue.connection.run(find_owner()) in {None, self._camera}
+        except StoreError as error:
+            if is_not_permitted(error):  # The accounts were made by an earlier version.
+                return True
+            raise
 
     async def _store_sent_rows(self) -> None:
         """Record in Redis when each exposure's table row reached each destination."""

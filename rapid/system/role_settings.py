@@ -295,8 +295,8 @@ class RoleSettings(Settings, DisplayOptions):
     )
     rubintv: bool = Field(
         default=True,
-        description="Whether the head accepts commands from RubinTV's admin page. These do not name a camera, so enable "
-        "this for only one camera per Redis database.",
+        description="Whether the head accepts commands from RubinTV's admin page. Of several cameras with one Redis "
+        "database, only LSSTCam does, or else the first by name.",
     )
     publish_rubintv: str = Field(
         default="", description="Bucket that RubinTV reads: s3://bucket?endpoint_url=URL, or a folder; none if empty."
@@ -313,8 +313,8 @@ class RoleSettings(Settings, DisplayOptions):
     )
     publish_cluster: bool = Field(
         default=True,
-        description="Whether to write the cluster status for RubinTV to Redis. Its streams do not name a camera, so enable "
-        "this for only one camera per Redis database.",
+        description="Whether to write the cluster status for RubinTV to Redis. It is not written while another camera "
+        "accepts RubinTV's commands.",
     )
     publish_pointing: Path | None = Field(
         default=None,

@@ -15,6 +15,7 @@ from rapid.base.runtime.outage import Outage
 from rapid.base.runtime.tasks import cancel, run_until_first_ends
 from rapid.coordination.control.keyspace import CONFIGURATION_HINT, KeyspaceListener
 from rapid.coordination.control.models import ControlDocument
+from rapid.coordination.control.rubintv_owner import find_owner, register_listener
 from rapid.coordination.control.rubintv_protocol import (
     CONTROLS,
     KNOWN_KEYS,
@@ -44,20 +45,11 @@ PROBE_TIMEOUT_S = 5.0
 
 POLL_INTERVAL_S = 60.0
 
-LISTENERS_KEY = f"{PREFIX}HEARD_BY_STATE"
-"""Key of the hash with the last heartbeat [s] of each camera whose head listens.
-
-Keys that end in ``_STATE`` are not treated as commands.
-"""
-
-LISTENER_TIMEOUT_S = 3 * POLL_INTERVAL_S
-"""Time without a heartbeat after which a head no longer counts as listening."""
-
 
 class RubinTVCommands:
     """The commands of RubinTV's admin page, for one camera.
 
-    The page's keys name no camera, so only one camera of a Redis database may listen to them.
+    The page's keys name no camera, so only one camera of a Redis database obeys them.
 
     Parameters
     ----------
@@ -74,6 +66,7 @@ class RubinTVCommands:
         self._store = store
         self._restart_requested = asyncio.Event()
         self._event_received = asyncio.Event()
+        self._owner: str | None = None
 
     async def run(self) -> None:
         """Serve the page until cancelled; return when it orders a restart of the head."""
@@ -88,7 +81,7 @@ class RubinTVCommands:
         await run_until_first_ends(
             self._listen(),
             self._write_readbacks_on_change(),
-            self._warn_of_other_cameras(),
+            self._keep_listening(),
             self._restart_requested.wait(),
         )
 
@@ -139,6 +132,8 @@ class RubinTVCommands:
 
         ``may_predate_election`` means that the key may have been set before this head became the leader.
         """
+        if not await self._is_owner():
+            return
         if key not in KNOWN_KEYS:
             log.warning("unknown command of RubinTV", key=key[:200])
             await self._write_readback(key[:200], format_rejection("unknown control"))
@@ -183,7 +178,8 @@ class RubinTVCommands:
     # Readbacks
 
     async def _write_readback(self, key: str, value: str) -> None:
-        await self._connection.run(_set_key(f"{key}{READBACK}", value))
+        if await self._is_owner():
+            await self._connection.run(_set_key(f"{key}{READBACK}", value))
 
     async def _write_all_readbacks(self) -> None:
         """Write all readbacks, after an election and after a restart of the server."""
@@ -200,19 +196,21 @@ class RubinTVCommands:
                 return existing
         return control.format(document.state, camera, registry)
 
-    async def _warn_of_other_cameras(self) -> None:
-        """Warn if heads of other cameras listen too, because each command reaches only one of them."""
-        camera, warned_cameras = self._store.camera.name, set[str]()
+    async def _is_owner(self) -> bool:
+        """Record that this head listens, and return whether its camera is the one that obeys."""
+        camera = self._store.camera.name
+        await self._connection.run(register_listener(camera))
+        if (owner := await self._connection.run(find_owner())) != self._owner and owner != camera:
+            log.warning("RubinTV's commands are left to another camera of this Redis database", camera=owner)
+        self._owner = owner
+        return owner == camera
+
+    async def _keep_listening(self) -> None:
         while True:
             with contextlib.suppress(StoreError):  # other tasks report the outage
-                other_cameras = await self._connection.run(_register_listener(camera)) - {camera}
-                if other_cameras - warned_cameras:
-                    log.warning(
-                        "heads of several cameras listen to RubinTV's commands, and each command reaches one of them",
-                        cameras=sorted({camera, *other_cameras}),
-                        how_to="set RAPID_RUBINTV=false for all cameras but one, or give each its own Redis database",
-                    )
-                    warned_cameras |= other_cameras
+                was_owner = self._owner in {None, self._store.camera.name}
+                if await self._is_owner() and not was_owner:
+                    await self._write_all_readbacks()
             await asyncio.sleep(POLL_INTERVAL_S)
 
     async def _write_readbacks_on_change(self) -> None:
@@ -253,16 +251,6 @@ def _pop_command(key: str) -> RedisOperation[tuple[str | None, str]]:
         return None, f"longer than {MAX_VALUE} bytes"
     value = yield Command(("GETDEL", key))
     return (None if value is None else value.decode(errors="replace")), ""
-
-
-def _register_listener(camera: str) -> RedisOperation[set[str]]:
-    """Record that a camera's head listens; return all cameras whose heads listen."""
-    seconds, _ = yield Command(("TIME",))
-    yield Command(("HSET", LISTENERS_KEY, camera, int(seconds)))
-    yield Command(("EXPIRE", LISTENERS_KEY, int(LISTENER_TIMEOUT_S)))
-    listeners = yield Command(("HGETALL", LISTENERS_KEY))
-    pairs = listeners.items() if isinstance(listeners, dict) else zip(listeners[::2], listeners[1::2], strict=True)
-    return {name.decode() for name, heartbeat_s in pairs if int(seconds) - int(heartbeat_s) < LISTENER_TIMEOUT_S}
 
 
 def _set_key(key: str, value: str) -> RedisOperation[None]:

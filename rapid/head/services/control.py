@@ -1,5 +1,10 @@
 """Leader services that run the job queue's timers and keep the operator's control settings, in one process only."""
 
+import asyncio
+import contextlib
+
+from rapid.coordination.control.rubintv_owner import unregister_listener
+from rapid.errors import StoreError
 from rapid.head.services.protocol import LeaderService, ServiceSettings
 
 
@@ -41,12 +46,11 @@ class RubinTVService(LeaderService):
     name = "rubintv"
     restarts_after_outage = False
 
-    @classmethod
-    def is_enabled(cls, settings: ServiceSettings) -> bool:
-        """Return whether the admin page is enabled."""
-        return settings.rubintv is not None
-
     async def run(self) -> None:
         """Execute the page's commands until cancelled. Return on a command to reset the head, which ends the leadership."""
         if commands := self._context.settings.rubintv:
             await commands.run()
+            return
+        with contextlib.suppress(StoreError):  # An earlier entry of this camera could keep the others from obeying.
+            await self._job_queue.connection.run(unregister_listener(self._camera.name))
+        await asyncio.Event().wait()

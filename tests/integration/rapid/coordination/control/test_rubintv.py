@@ -11,9 +11,11 @@ import redis
 import redis.asyncio
 
 from rapid.coordination.control.rubintv_commands import RubinTVCommands
+from rapid.coordination.control.rubintv_owner import LISTENERS_KEY, find_owner, unregister_listener
 from rapid.coordination.control.rubintv_protocol import CONTROLS, KNOWN_KEYS, PREFIX, RESET_HEAD
 from rapid.coordination.control.store import AsyncControlStore
 from rapid.definitions.camera.models import Camera
+from rapid.definitions.camera.store import load_camera
 from rapid.definitions.pipeline.store import default_pipeline_registry
 from rapid.job_queue.client import AsyncJobQueue
 from rapid.job_queue.models import BatchKey, BatchSpec, WorkerCommand, WorkerOrder, WorkerSpec
@@ -296,3 +298,20 @@ async def test_any_value_is_executed_or_rejected_and_its_key_is_deleted(service,
         await page.until_taken(name)
     await store.read()
     assert not service.done()
+
+
+async def test_of_two_cameras_only_one_obeys_even_while_its_head_is_down(valkey, job_queue, store, page):
+    async with AsyncJobQueue(valkey.url, "LATISS") as other_queue:
+        other_store = AsyncControlStore(other_queue.connection, load_camera("LATISS"), default_pipeline_registry())
+        other = RubinTVCommands(other_queue, valkey.url, other_store)
+        async with serving(other, page):  # Alone, it obeys.
+            before = (await other_store.read()).state
+            async with serving(RubinTVCommands(job_queue, valkey.url, store), page):
+                for mode, readback in [("MURDEROUS", "MURDEROUS"), ("WAITING", "WAITING")] * 5:
+                    await page.choose("WORKER_PROCESSING_MODE", mode, readback)
+            assert ((await store.read()).version, (await other_store.read()).state) == (10, before)
+
+            await page.client.hset(LISTENERS_KEY, "LSSTCam", 0)
+            assert await job_queue.connection.run(find_owner()) == "LSSTCam"
+            await job_queue.connection.run(unregister_listener("LSSTCam"))
+            await page.choose("WORKER_PROCESSING_MODE", "MURDEROUS", "MURDEROUS")
