@@ -206,7 +206,7 @@ QUANTITIES = {
     "fwhm_arcsec": Quantity(_read_positive, ("psf_fwhm_arcsec", "psf_fwhm_arcsec_median")),
     "fwhm_px": Quantity(_read_positive, ("fwhm_pix",)),
     "psf_sigma_px": Quantity(_read_positive, ("psf_sigma_median", "psf_sigma")),
-    "ellipticity": Quantity(_make_range_reader(0.0, 1.0), ("psf_e", "psf_e_median")),
+    "ellipticity": Quantity(_make_range_reader(0.0, 1.0), ("psf_e", "psf_e_median", "psf_ellipticity_median")),
     "e1": Quantity(_make_range_reader(-1.0, 1.0), ("psf_e1", "psf_e1_median")),
     "e2": Quantity(_make_range_reader(-1.0, 1.0), ("psf_e2", "psf_e2_median")),
     "sky_e": Quantity(read_number, ("sky_level_e", "sky_level_e_median", "sky_bg_median", "sky_bg")),

@@ -14,7 +14,8 @@ from rapid.system.importing.files import Rows, Table
 
 T = TypeVar("T")
 
-VISIT_TABLE, CCD_TABLE = "visit1", "ccdvisit1_quicklook"
+EXPOSURE_TABLE, CCD_TABLE = "exposure", "ccdvisit1_quicklook"
+"""The view ``visit1`` has the same columns as the first, but only the exposures that could see the sky."""
 OPTIONAL_TABLES = ("visit1_quicklook", "exposure_quicklook", CCD_TABLE)
 """Not every instrument has all of these. The second has the motion of the mount."""
 VISITS_PER_CCD_QUERY = 100
@@ -41,7 +42,7 @@ class ConsDBTables:
 
     def __init__(self, queries: ConsDBQueries, camera: str, *, with_ccds: bool) -> None:
         self._queries, self.camera = queries, camera
-        self._schemas = {VISIT_TABLE: _with_retries(partial(queries.read_schema, VISIT_TABLE))}
+        self._schemas = {EXPOSURE_TABLE: _with_retries(partial(queries.read_schema, EXPOSURE_TABLE))}
         for table in (table for table in OPTIONAL_TABLES if with_ccds or table != CCD_TABLE):
             try:
                 self._schemas[table] = _with_retries(partial(queries.read_schema, table))
@@ -50,13 +51,13 @@ class ConsDBTables:
                     raise
 
     def list_nights(self, first: int, last: int) -> list[int]:
-        """Return the nights with visits in a range, oldest first."""
-        rows = self._select(VISIT_TABLE, ["DISTINCT day_obs"], f"day_obs BETWEEN {first:d} AND {last:d}")
+        """Return the nights with exposures in a range, oldest first."""
+        rows = self._select(EXPOSURE_TABLE, ["DISTINCT day_obs"], f"day_obs BETWEEN {first:d} AND {last:d}")
         return sorted(int(str(row[0])) for row in rows)
 
     def open_night(self, day_obs: int) -> Iterator[Table]:
         """Yield the tables of a night."""
-        rows = self._select(VISIT_TABLE, ["seq_num"], f"day_obs = {day_obs:d}")
+        rows = self._select(EXPOSURE_TABLE, ["seq_num"], f"day_obs = {day_obs:d}")
         seq_nums = sorted(int(str(row[0])) for row in rows)
         for table, schema in self._schemas.items():
             step = VISITS_PER_CCD_QUERY if table == CCD_TABLE else max(len(seq_nums), 1)

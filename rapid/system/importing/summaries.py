@@ -74,6 +74,9 @@ def make_summary(
         name if name in catalogue and catalogue[name].of_exposure else f"{name}_median": value
         for name, value in convert(visit.values).items()
     }
+    if len(camera.science_ids) > 1 and "ellipticity" not in visit.values:
+        # The directions differ over the field, so the medians of the components cancel where those of the CCDs do not.
+        metrics.pop("psf_e_median", None)
     metrics |= focal_plane_metrics(by_detector)
     if ImageType(info["image_type"]).is_sky:
         metrics |= field_metrics(camera, by_detector) | moon_metrics(info, camera)

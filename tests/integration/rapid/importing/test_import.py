@@ -77,6 +77,15 @@ def test_the_tables_of_consdb_are_joined_and_converted(run, results, tmp_path, s
     check_night(results)
 
 
+@pytest.mark.parametrize(("columns", "expected"), [({}, None), ({"psf_ellipticity_median": 0.1}, 0.1)])
+def test_the_medians_of_a_mosaics_moments_give_no_ellipticity(run, results, tmp_path, columns, expected):
+    moments = {"psf_ixx_median": 4.1, "psf_iyy_median": 3.9, "psf_ixy_median": 0.0}
+    quicklook = write_table(tmp_path / "quicklook.csv", [row | moments | columns for row in QUICKLOOK])
+    run(write_table(tmp_path / "visit1.csv", VISIT1), quicklook)
+    first = read_night(results)[0]
+    assert (first.metrics.get("psf_e_median"), first.metrics["psf_e1_median"]) == (expected, pytest.approx(0.025))
+
+
 def test_ccds_can_be_reduced_to_their_medians(run, tables, results, tmp_path):
     run(*tables, write_table(tmp_path / "ccds.csv", CCDS), "--no-ccds")
     first = read_night(results)[0]
@@ -87,7 +96,13 @@ def test_the_service_gives_the_same_night_and_an_outage_replaces_nothing(run, re
     monkeypatch.setattr(service, "FIRST_DELAY_S", 0.0)
     failed = [row | {"sky_bg_median": math.inf} for row in QUICKLOOK[-1:]]
     contents, outages = (
-        {"visit1": VISIT1, "visit1_quicklook": QUICKLOOK[:-1] + failed, "ccdvisit1_quicklook": CCDS},
+        {
+            "exposure": [
+                {name.replace("visit_id", "exposure_id"): value for name, value in row.items()} for row in VISIT1
+            ],
+            "visit1_quicklook": QUICKLOOK[:-1] + failed,
+            "ccdvisit1_quicklook": CCDS,
+        },
         [1],
     )
     with closing(sqlite3.connect(":memory:", check_same_thread=False)) as database:
