@@ -86,6 +86,8 @@ spec:
   egress:
   - ports:
     - {protocol: TCP, port: 6443}
+    - {protocol: TCP, port: 8443}
+    - {protocol: TCP, port: 16443}
 ---
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
@@ -129,6 +131,21 @@ spec:
     ports:
     - {protocol: TCP, port: 9090}
 ---
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  name: rapid-rollback
+  annotations: {argocd.argoproj.io/compare-options: IgnoreExtraneous, argocd.argoproj.io/sync-options: Prune=false, helm.sh/resource-policy: keep}
+spec:
+  podSelector:
+    matchLabels: {app.kubernetes.io/component: rollback}
+  policyTypes: [Egress]
+  egress:
+  - ports:
+    - {protocol: TCP, port: 6443}
+    - {protocol: TCP, port: 8443}
+    - {protocol: TCP, port: 16443}
+---
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata: {name: rapid-display}
@@ -160,6 +177,14 @@ spec:
   maxUnavailable: 1
   selector:
     matchLabels: {app.kubernetes.io/component: publish}
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata: {name: rapid-rollback}
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels: {app.kubernetes.io/component: rollback}
 ---
 apiVersion: policy/v1
 kind: PodDisruptionBudget
@@ -869,6 +894,117 @@ spec:
         persistentVolumeClaim: {claimName: rapid-calibs}
       - name: alerts
         secret: {secretName: rapid-alerts, optional: true}
+---
+apiVersion: apps/v1
+kind: Deployment
+metadata:
+  name: rapid-rollback-0018-2
+  labels: {app.kubernetes.io/component: rollback, app.kubernetes.io/name: rapid, app.kubernetes.io/part-of: rapid, rapid/follows: 0018-2}
+  annotations: {argocd.argoproj.io/compare-options: IgnoreExtraneous, argocd.argoproj.io/sync-options: Prune=false, helm.sh/resource-policy: keep}
+spec:
+  replicas: 1
+  revisionHistoryLimit: 1
+  strategy: {type: Recreate}
+  selector:
+    matchLabels: {app.kubernetes.io/component: rollback, rapid/follows: 0018-2}
+  template:
+    metadata:
+      labels: {app.kubernetes.io/component: rollback, app.kubernetes.io/name: rapid, app.kubernetes.io/part-of: rapid,
+        rapid/follows: 0018-2}
+    spec:
+      automountServiceAccountToken: false
+      containers:
+      - args: [migrate, --follow-rollbacks]
+        env:
+        - {name: RAPID_REDIS_URL_FILE, value: /run/rapid/redis/url}
+        - {name: RAPID_RESULTS_URL_FILE, value: /run/rapid/results/url}
+        - {name: RAPID_CAMERA_PATH, value: /site/cameras}
+        - {name: RAPID_PIPELINE_PATH, value: /site/pipelines}
+        envFrom:
+        - configMapRef: {name: rapid-settings}
+        image: ghcr.io/rapid-analysis/rapid:0.10.0
+        imagePullPolicy: IfNotPresent
+        livenessProbe:
+          failureThreshold: 6
+          httpGet: {path: /healthz, port: http}
+          periodSeconds: 10
+          timeoutSeconds: 5
+        name: rapid
+        ports:
+        - {containerPort: 9090, name: http}
+        readinessProbe:
+          httpGet: {path: '/readyz?check_stores=false', port: http}
+          periodSeconds: 5
+          timeoutSeconds: 3
+        resources:
+          limits: {cpu: '2', ephemeral-storage: 1Gi, memory: 1Gi}
+          requests: {cpu: 50m, memory: 128Mi}
+        securityContext:
+          allowPrivilegeEscalation: false
+          capabilities:
+            drop: [ALL]
+          readOnlyRootFilesystem: true
+          runAsNonRoot: true
+        startupProbe:
+          failureThreshold: 300
+          httpGet: {path: /healthz, port: http}
+          periodSeconds: 1
+        volumeMounts:
+        - {mountPath: /var/run/secrets/kubernetes.io/serviceaccount, name: api-token, readOnly: true}
+        - {mountPath: /run/rapid/redis, name: redis-url, readOnly: true}
+        - {mountPath: /run/rapid/results, name: results-url, readOnly: true}
+        - {mountPath: /scratch, name: scratch}
+        - {mountPath: /tmp, name: tmp}
+        - {mountPath: /cache, name: cache}
+        - {mountPath: /site/cameras, name: cameras, readOnly: true}
+        - {mountPath: /site/pipelines, name: pipelines, readOnly: true}
+      enableServiceLinks: false
+      priorityClassName: rapid-current-0
+      securityContext:
+        fsGroup: 10001
+        fsGroupChangePolicy: OnRootMismatch
+        runAsGroup: 10001
+        runAsNonRoot: true
+        runAsUser: 10001
+        seccompProfile: {type: RuntimeDefault}
+      serviceAccountName: rapid-head
+      terminationGracePeriodSeconds: 60
+      tolerations:
+      - {effect: NoExecute, key: node.kubernetes.io/unreachable, operator: Exists, tolerationSeconds: 30}
+      - {effect: NoExecute, key: node.kubernetes.io/not-ready, operator: Exists, tolerationSeconds: 30}
+      volumes:
+      - name: redis-url
+        secret:
+          items:
+          - {key: head, path: url}
+          secretName: rapid-redis
+      - emptyDir: {sizeLimit: 1Gi}
+        name: scratch
+      - emptyDir: {sizeLimit: 500Mi}
+        name: tmp
+      - configMap: {name: rapid-cameras, optional: true}
+        name: cameras
+      - configMap: {name: rapid-pipelines, optional: true}
+        name: pipelines
+      - name: results-url
+        secret:
+          items:
+          - {key: url, path: url}
+          secretName: rapid-results
+      - emptyDir: {sizeLimit: 500Mi}
+        name: cache
+      - name: api-token
+        projected:
+          sources:
+          - serviceAccountToken: {path: token}
+          - configMap:
+              items:
+              - {key: ca.crt, path: ca.crt}
+              name: kube-root-ca.crt
+          - downwardAPI:
+              items:
+              - fieldRef: {fieldPath: metadata.namespace}
+                path: namespace
 ---
 apiVersion: apps/v1
 kind: StatefulSet

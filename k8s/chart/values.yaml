@@ -117,6 +117,9 @@ singleFrame:
   # `pipeline` file, its group of `workers`, defaults for `settings`, and the higher limits of the `quota`.
   enabled: false
 
+# -- Ports at which the Kubernetes API may listen, besides 443. An upgrade, a rollback and the autoscaler elastic use it.
+apiPorts: [6443, 8443, 16443]
+
 # -- What scales the backlog workers: none, hpa, keda or elastic
 autoscaler: none
 

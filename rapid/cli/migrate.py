@@ -19,6 +19,12 @@ def migrate(
             help="In Kubernetes: wait for the stores, and stop the older version's pods if a format has changed.",
         ),
     ] = False,
+    follows_rollbacks: Annotated[
+        bool,
+        typer.Option(
+            "--follow-rollbacks", help="In Kubernetes: keep running, and take the stores back if the roles go back."
+        ),
+    ] = False,
     back_to: Annotated[
         str | None, typer.Option(metavar="VERSION", help="Go back to the schema of this version, such as 0.10.0.")
     ] = None,
@@ -37,9 +43,13 @@ def migrate(
     from rapid.stores.results.store import open_results
     from rapid.system.settings import make_settings
 
-    if (dry_run and not back_to) or (stops_pods and back_to):
-        raise typer.BadParameter("--dry-run needs --back-to, and --stop-pods excludes it")
+    if (dry_run and not back_to) or stops_pods + follows_rollbacks + bool(back_to) > 1:
+        raise typer.BadParameter("--dry-run needs --back-to, which excludes --stop-pods and --follow-rollbacks")
     settings = make_settings(camera=camera, data=data)
+    if follows_rollbacks:
+        from rapid.system.cluster.rollback import run_rollback_follower
+
+        run_rollback_follower(settings, report=print_note)
     if back_to:
         check_database_exists(settings.results)
         take_store_back(settings.results, back_to, report=print, dry_run=dry_run)

@@ -60,6 +60,14 @@ def rebuild_if_outdated(prefix: str) -> RedisOperation[None]:
         log.warning("the job queue of an older version was rebuilt", format=QUEUE_FORMAT, n_deleted_keys=len(dropped))
 
 
+def empty_for_older_version(prefix: str) -> RedisOperation[None]:
+    """Delete what an older version may not understand. Its head restores that from the results store and the raws."""
+    kept = {name for name in KEPT_KEYS if name.startswith(("ingest", "visit"))} | {"fence"}
+    dropped = [f"{prefix}{name}" for name in (yield from _list_keys(prefix)) if name.partition(":")[0] not in kept]
+    for first in range(0, len(dropped), KEYS_PER_SCAN):
+        yield Command(("UNLINK", *dropped[first : first + KEYS_PER_SCAN]))
+
+
 def _convert_request(prefix: str, name: str) -> RedisOperation[None]:
     """Convert the record of a request. A damaged one is left as it is, because the results store has a copy."""
     if (text := (yield Command(("GET", f"{prefix}{name}")))) is None:

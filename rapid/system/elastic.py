@@ -116,7 +116,7 @@ def run_elastic(
             replace_pods(cluster, dry_run=dry_run, report=report)
     else:
         pods_thread.start()
-    with watch_address(job_queue.connection.url), _serve_health_in_thread(job_queue, metrics_port, metrics_host):
+    with watch_address(job_queue.connection.url), serve_health_in_thread(job_queue, metrics_port, metrics_host):
         _run_control_loop(controller, interval_s=interval_s, once=once, stop=stop, report=report)
 
 
@@ -159,7 +159,7 @@ def _run_control_loop(
 
 
 @contextmanager
-def _serve_health_in_thread(job_queue: JobQueue, port: int, host: str) -> Iterator[None]:
+def serve_health_in_thread(job_queue: JobQueue, port: int, host: str) -> Iterator[None]:
     """Serve ``/healthz``, ``/readyz`` and ``/metrics`` from a separate thread, if a port is set."""
     if not port:
         yield

@@ -27,6 +27,7 @@ ROLES = (
     RoleResources(name="publish", pods=1, cores=0.25, memory_gb=0.537),
     RoleResources(name="valkey", pods=1, cores=0.5, memory_gb=0.403),
     RoleResources(name="elastic", pods=1, cores=0.1, memory_gb=0.268),
+    RoleResources(name="rollback", pods=1, cores=0.05, memory_gb=0.134),
 )
 """The resource requests in the Kustomize overlay for the summit, from the results of ``bench/bench_season.py``."""
 

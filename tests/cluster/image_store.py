@@ -16,7 +16,7 @@ from tests.cluster.image import LAYERS, Image, build, image_of_program
 from tests.run_all import ROOT
 
 STORE = LAYERS.with_name("containerd")
-EARLIER_COMMIT = "ca0dc442"
+EARLIER_COMMIT = "3799aab7"
 NEW, EARLIER, SLOW, BROKEN = (
     f"ghcr.io/rapid-analysis/rapid:{tag}" for tag in ("0.10.0", EARLIER_COMMIT, "slow", "broken")
 )

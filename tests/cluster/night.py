@@ -20,6 +20,7 @@ from rapid.job_queue.models import EventKind
 from rapid.stores.results.models import DetectorResult
 from rapid.stores.results.store import open_results
 from rapid.system.cluster.models import Pod
+from rapid.system.cluster.upgrade import is_lost
 from tests.cluster.image_store import EARLIER, EARLIER_COMMIT, NEW
 from tests.cluster.nodes import wait_until
 from tests.cluster.site import CAMERA, Site, example
@@ -66,18 +67,27 @@ class ClusterNight:
 
     def apply(self, image: str) -> None:
         """Give all roles an image, and the manifests of its release."""
+        self.begin_to_apply(image)
+        wait_until(lambda: self._list_images() == {image}, f"all pods with {image}")
+        self.wait_for_pods()
+
+    def _list_images(self) -> set[str]:
+        """Return the images of all pods, except for the one that outlasts a rollback, and those that cannot end."""
+        pods = self.site.cluster.pods()
+        return {pod.image for pod in pods if pod.component != "rollback" and not is_lost(pod)}
+
+    def begin_to_apply(self, image: str) -> None:
+        """Apply the manifests of an image's release, and do not wait for the pods."""
         overlay = self._write_earlier_overlay() if image == EARLIER else "overlay"
         objects = re.sub(
             rf"{re.escape(NEW.rpartition(':')[0])}:[\d.]+", image, self.site.run(f"kubectl kustomize {overlay}")
         )
         self.kubectl("apply", "--server-side", "--force-conflicts", "-f", "-", text=objects)
-        wait_until(lambda: {pod.image for pod in self.site.cluster.pods()} == {image}, f"all pods with {image}")
-        self.wait_for_pods()
 
     def _write_earlier_overlay(self) -> Path:
         folder = self.site.folder / "earlier"
         for name in ("site", "overlay"):
-            shutil.copytree(self.site.folder / name, folder / name)
+            shutil.copytree(self.site.folder / name, folder / name, dirs_exist_ok=True)
         files = subprocess.check_output(["git", "archive", EARLIER_COMMIT, "k8s"], cwd=ROOT)
         subprocess.run(["tar", "-x"], input=files, cwd=folder, check=True)
         return folder / "overlay"
@@ -93,7 +103,7 @@ class ClusterNight:
         def are_ready() -> bool:
             groups, pods = (
                 self.site.cluster.groups(),
-                [pod for pod in self.site.cluster.pods() if pod.node != except_node],
+                [pod for pod in self.site.cluster.pods() if pod.node != except_node and not is_lost(pod)],
             )
             is_complete = len(pods) == sum(group.n_desired for group in groups)
             return is_complete and all(pod.is_ready and not pod.is_terminating for pod in pods) and self._find_redis()

@@ -10,7 +10,9 @@ from collections.abc import Iterator
 import httpx
 import pytest
 
-from rapid.stores.results.engine import needs_migration
+from rapid.stores.results.engine import needs_migration, read_store_revision
+from rapid.stores.results.migrations import RELEASE_REVISIONS
+from rapid.system.cluster.upgrade import is_lost
 from tests.cluster.control_plane import ControlPlane
 from tests.cluster.image_store import BROKEN, EARLIER, NEW, SLOW, WITH_PLUGIN
 from tests.cluster.night import ClusterNight, take_exposure
@@ -98,13 +100,36 @@ def test_the_manual_leads_to_the_first_picture(machines: Machines, tmp_path_fact
     site.run("kubectl delete namespace rapid")
 
 
-def test_an_upgrade_stops_the_old_roles_and_migrates(first_night: ClusterNight) -> None:
-    night = first_night
+def test_an_upgrade_passes_a_lost_node_and_is_rolled_back_and_repeated(
+    first_night: ClusterNight, nodes: dict[str, Node]
+) -> None:
+    night, url = first_night, first_night.site.environment["RAPID_RESULTS_URL"]
     night.check_results()
-    assert needs_migration(night.site.environment["RAPID_RESULTS_URL"])
+    assert needs_migration(url)
+
+    leftover = json.loads(night.kubectl("get", "deployment/rapid-gather", "-o=json").stdout)
+    leftover["metadata"] = {"name": "rapid-leftover", "labels": leftover["metadata"]["labels"]}
+    leftover["spec"]["replicas"] = 0
+    night.kubectl("create", "-f", "-", text=json.dumps(leftover))
+    lost = other_node(night.pod("valkey").node)
+    move(night, lost, "gather")
+    move(night, other_node(lost), FIRST, LAST, BACKLOG, "head", "display", "elastic")
+    nodes[lost].switch_off()
+    wait_until(lambda: any(map(is_lost, night.site.cluster.pods())), "a pod that cannot end")
+
+    night.begin_to_apply(NEW)
+    wait_until(lambda: read_store_revision(url) > RELEASE_REVISIONS["0.10.0"], "the migration")
+    night.apply(EARLIER)
+    assert needs_migration(url)
+    night.check_results()
+
     night.apply(NEW)
     night.check()
-    assert not needs_migration(night.site.environment["RAPID_RESULTS_URL"])
+    assert not needs_migration(url)
+    night.kubectl("delete", "deployment/rapid-leftover")
+    nodes[lost].start()
+    wait_until(nodes[lost].is_ready, "the node's return")
+    night.wait_for_pods()
 
 
 def test_a_rolling_restart_in_mid_job(night: ClusterNight) -> None:

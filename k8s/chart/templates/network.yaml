@@ -12,8 +12,8 @@ spec:
   "names-and-stores" (list $all 6379 5432 443 8000 9000 9092 9093 8081 3128)
   "telemetry" (list (print $role "publish") 8086 80 8080 8082 25 465 587)
   "alert-rules" (list (print $role "head") 8086)
-  "upgrade" (list (print $role "head") 6443) }}
-{{- if eq .Values.autoscaler "elastic" }}{{ $_ := set $outgoing "elastic" (list (print $role "elastic") 443 6443) }}{{ end }}
+  "upgrade" (prepend .Values.apiPorts (print $role "head")) }}
+{{- if eq .Values.autoscaler "elastic" }}{{ $_ := set $outgoing "elastic" (prepend .Values.apiPorts (print $role "elastic")) }}{{ end }}
 {{- range $name, $rule := $outgoing }}
 ---
 apiVersion: networking.k8s.io/v1

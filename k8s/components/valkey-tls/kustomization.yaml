@@ -136,6 +136,24 @@ patches:
               secretName: rapid-valkey-tls
               items:
               - {key: ca.crt, path: ca.crt}
+- target: {kind: Deployment, name: rapid-rollback-0018-2}
+  patch: |
+    apiVersion: apps/v1
+    kind: Deployment
+    metadata: {name: rapid-rollback-0018-2}
+    spec:
+      template:
+        spec:
+          containers:
+          - name: rapid
+            volumeMounts:
+            - {name: tls, mountPath: /run/rapid/tls, readOnly: true}
+          volumes:
+          - name: tls
+            secret:
+              items:
+              - {key: ca.crt, path: ca.crt}
+              secretName: rapid-valkey-tls
 - target: {kind: StatefulSet, name: rapid-valkey}
   patch: |
     apiVersion: apps/v1

@@ -95,6 +95,21 @@ patches:
             persistentVolumeClaim: {claimName: rapid-products}
           - name: raws
             persistentVolumeClaim: {claimName: rapid-raws}
+- target: {kind: Deployment, name: rapid-rollback-0018-2}
+  patch: |
+    apiVersion: apps/v1
+    kind: Deployment
+    metadata: {name: rapid-rollback-0018-2}
+    spec:
+      template:
+        spec:
+          containers:
+          - name: rapid
+            volumeMounts:
+            - {name: products, mountPath: /products}
+          volumes:
+          - name: products
+            persistentVolumeClaim: {claimName: rapid-products}
 - target: {kind: StatefulSet, name: rapid-worker-backlog}
   patch: |
     apiVersion: apps/v1

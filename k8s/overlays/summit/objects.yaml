@@ -22,8 +22,9 @@ spec:
   policyTypes: [Egress]
   egress:
   - ports:
-    - {protocol: TCP, port: 443}
     - {protocol: TCP, port: 6443}
+    - {protocol: TCP, port: 8443}
+    - {protocol: TCP, port: 16443}
 ---
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy

@@ -102,20 +102,29 @@ def take_store_back(url: str, release: str, *, report: Callable[[str], None], dr
 
 def needs_migration(url: str) -> bool:
     """Return whether a database has the tables of an older version, without changing them; raises `StoreError`."""
+    return (read_store_revision(url) or NEWEST_REVISION) < NEWEST_REVISION
+
+
+def read_store_revision(url: str) -> str | None:
+    """Return the revision of a database without changing it; None if it has no tables. Raises `StoreError`."""
     engine = _create_engine(url)
-    is_older = _is_older(engine)
+    revision = _read_revision(engine)
     engine.dispose()
-    return is_older
+    return revision
 
 
 def _is_older(engine: sa.Engine) -> bool:
+    return (_read_revision(engine) or NEWEST_REVISION) < NEWEST_REVISION
+
+
+def _read_revision(engine: sa.Engine) -> str | None:
     try:
         with engine.connect() as connection:
             revision = read_revision(connection)
     except (SQLAlchemyError, OSError) as error:
         engine.dispose()
         raise StoreError(f"results store {engine.url!r}: {error}", store=Store.RESULTS) from error
-    return revision is not None and revision < NEWEST_REVISION
+    return revision
 
 
 def _is_up_to_date(engine: sa.Engine) -> bool:

@@ -35,6 +35,8 @@ MAX_BACKOFF_S = 15.0
 CONFLICT, GONE, TOO_MANY_REQUESTS = 409, 410, 429
 POD_NAMESPACE_FILE = Path("/var/run/secrets/kubernetes.io/serviceaccount/namespace")
 
+PORT_HINT = "; the chart's `apiPorts` must have the port that `kubectl get endpoints kubernetes -n default` shows"
+
 HINTS_BY_HTTP_STATUS = {
     401: "; the token of the kubeconfig is not accepted: log in again",
     403: "; the roles rapid-observer and rapid-operator (k8s/components/operator) have the necessary permissions",
@@ -279,7 +281,7 @@ class Cluster:
                 if is_last:
                     host = self._core.api_client.configuration.host
                     raise StoreError(
-                        f"the Kubernetes API at {host} does not respond: {_describe_connection_error(error)}"
+                        f"the Kubernetes API at {host} does not respond: {_describe_connection_error(error)}{PORT_HINT * POD_NAMESPACE_FILE.exists()}"
                     ) from error
             log.info("retrying a request to the Kubernetes API", attempt=attempt, delay_s=round(delay_s, 2))
             self._sleeper.wait(delay_s)

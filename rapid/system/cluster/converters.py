@@ -6,6 +6,8 @@ from rapid.system.cluster.models import Pod, Workload, WorkloadKind
 
 COMPONENT_LABEL = "app.kubernetes.io/component"
 FORMATS_LABEL = "rapid/formats"
+REVISION_LABEL, TEMPLATE_LABEL = "controller-revision-hash", "pod-template-hash"
+"""The labels that name the template of a StatefulSet's pod, and of a Deployment's."""
 UNREACHABLE_NODE_REASON = "DeletionByTaintManager"
 """Reason of the condition ``DisruptionTarget`` of a pod whose node is unreachable."""
 
@@ -55,7 +57,8 @@ def read_pod(api_object: Any) -> Pod:
         is_node_unreachable=disrupted is not None and disrupted.reason == UNREACHABLE_NODE_REASON,
         restarts=sum(state.restart_count or 0 for state in container_statuses),
         image=container.image if container else "",
-        revision=labels.get("controller-revision-hash", ""),
+        revision=labels.get(REVISION_LABEL, ""),
+        template_hash=labels.get(TEMPLATE_LABEL, ""),
         formats=labels.get(FORMATS_LABEL, ""),
         started_at=status.start_time if status else None,
         reason=_find_failure_reason(container_statuses),

@@ -76,6 +76,7 @@ class Pod(FrozenModel):
     )
     restarts: int = Field(default=0, description="Restarts of its containers.")
     image: str = ""
+    template_hash: str = ""
     revision: str = ""
     formats: str = Field(default="", description="The formats of the stores that its version uses.")
     started_at: datetime | None = None

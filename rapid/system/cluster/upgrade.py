@@ -16,7 +16,7 @@ from rapid.job_queue.rebuild import is_outdated
 from rapid.stores.results.engine import needs_migration
 from rapid.stores.results.migrations import NEWEST_REVISION
 from rapid.system.cluster.api import Cluster, connect, find_namespace
-from rapid.system.cluster.converters import COMPONENT_LABEL, FORMATS_LABEL
+from rapid.system.cluster.converters import COMPONENT_LABEL, FORMATS_LABEL, REVISION_LABEL, TEMPLATE_LABEL
 from rapid.system.cluster.models import Pod, Workload
 from rapid.system.settings import RoleSettings
 from rapid.system.starting import open_async_job_queue, open_results_with_retries, open_with_retries
@@ -25,6 +25,9 @@ FORMATS = f"{NEWEST_REVISION}-{QUEUE_FORMAT}"
 """The revision of the results store and the format of the job queue. `make manifests` writes them into the chart."""
 
 ROLES = ("head", "worker", "gather", "display", "publish", "ingest")
+
+WAITING_ROLES = ("head", "worker", "gather", "publish")
+"""The roles whose pods are not ready until the results store is migrated."""
 
 STOP_TIMEOUT_S = 600.0
 """Time to wait for the new manifests, and again for the old pods to end."""
@@ -44,15 +47,21 @@ async def upgrade_cluster(settings: RoleSettings, *, report: Callable[[str], Non
 
     if is_store_outdated or is_queue_outdated:
         cluster = Cluster(find_namespace(), connect())
-        await asyncio.to_thread(stop_old_pods, cluster, timeout_s=STOP_TIMEOUT_S, report=report)
+        await asyncio.to_thread(
+            stop_old_pods, cluster, timeout_s=STOP_TIMEOUT_S, report=report, is_store_outdated=is_store_outdated
+        )
     migrating = settings.model_copy(update={"migrate_at_start": True})
     (await open_results_with_retries(migrating, never)).close()
 
 
-def stop_old_pods(cluster: Cluster, *, timeout_s: float, report: Callable[[str], None]) -> None:
+def stop_old_pods(
+    cluster: Cluster, *, timeout_s: float, report: Callable[[str], None], is_store_outdated: bool = True
+) -> None:
     """Stop all roles that have other formats, and wait until they have finished their jobs and ended.
 
-    Pods on lost nodes are not waited for. Should one still reach the results store, the migration itself waits for it.
+    The label of the formats comes from the chart, so an older image can have it too. A pod therefore also counts as old if
+    its workload has another image by now. Pods on lost nodes are not waited for. Should one still reach the results store,
+    the migration itself waits for it.
 
     Raises
     ------
@@ -65,23 +74,52 @@ def stop_old_pods(cluster: Cluster, *, timeout_s: float, report: Callable[[str],
     def stop_and_list(pods: list[Pod], groups: list[Workload]) -> list[str]:
         if old_groups := [group.name for group in groups if _makes_old_pods(group)]:
             raise RefusedError(f"nothing is migrated, because {', '.join(old_groups)} went back to another version")
-        old_pods = [pod for pod in pods if pod.component in ROLES and pod.formats != FORMATS and not _is_lost(pod)]
+        old_pods = [pod for pod in pods if _is_old(pod, groups) and not is_lost(pod)]
         if running := [pod for pod in old_pods if not pod.is_terminating]:
             report(f"stopping {pluralize(running, 'pod')} of another version")
             cluster.delete_pods(_OLD_ROLES_SELECTOR)
+            _delete_templates(cluster, {pod.revision or pod.template_hash for pod in running if pod.formats == FORMATS})
         return [pod.name for pod in old_pods]
 
-    what = f"all roles need this version's chart or manifests, with the label {FORMATS_LABEL}={FORMATS}"
-    _wait_for_none(cluster, _list_unready_groups, timeout_s=timeout_s, what=what)
+    def list_obstacles(pods: list[Pod], groups: list[Workload]) -> list[str]:
+        return _list_unready_groups(groups) or (_list_old_images(pods, groups) if is_store_outdated else [])
+
+    what = f"all roles need this version's image, and its chart or manifests with the label {FORMATS_LABEL}={FORMATS}"
+    wait_for_none(cluster, list_obstacles, timeout_s=timeout_s, what=what)
     cluster.delete_replica_sets(_OLD_ROLES_SELECTOR)
-    _wait_for_none(cluster, stop_and_list, timeout_s=timeout_s, what="the pods of the other version must end")
+    wait_for_none(cluster, stop_and_list, timeout_s=timeout_s, what="the pods of the other version must end")
 
 
 def _makes_old_pods(group: Workload) -> bool:
     return group.component in ROLES and group.formats != FORMATS and group.n_desired > 0
 
 
-def _list_unready_groups(_pods: list[Pod], groups: list[Workload]) -> list[str]:
+def _is_old(pod: Pod, groups: list[Workload]) -> bool:
+    has_former_image = any(group.name == pod.group and group.image != pod.image for group in groups)
+    return pod.component in ROLES and (pod.formats != FORMATS or has_former_image)
+
+
+def _delete_templates(cluster: Cluster, hashes: set[str]) -> None:
+    """Stop the pods that were made from some former templates of their workloads."""
+    if values := ",".join(sorted(filter(None, hashes))):
+        cluster.delete_replica_sets(f"{TEMPLATE_LABEL} in ({values})")
+        for label in (TEMPLATE_LABEL, REVISION_LABEL):
+            cluster.delete_pods(f"{label} in ({values})")
+
+
+def _list_old_images(pods: list[Pod], groups: list[Workload]) -> list[str]:
+    """Return the workloads whose own image is ready with the outdated store, for which that of this version would wait."""
+    ready = {
+        (pod.group, pod.image) for pod in pods if pod.is_ready and pod.formats == FORMATS and not pod.is_terminating
+    }
+    return [
+        f"{group.kind} {group.name}, whose image {group.image} is of an older version"
+        for group in groups
+        if group.component in WAITING_ROLES and group.n_desired and (group.name, group.image) in ready
+    ]
+
+
+def _list_unready_groups(groups: list[Workload]) -> list[str]:
     return [
         f"{group.kind} {group.name}"
         for group in groups
@@ -89,13 +127,13 @@ def _list_unready_groups(_pods: list[Pod], groups: list[Workload]) -> list[str]:
     ]
 
 
-def _is_lost(pod: Pod) -> bool:
+def is_lost(pod: Pod) -> bool:
     """Return whether a pod is being deleted, and its node will not confirm that."""
     deadline = pod.termination_deadline
     return deadline is not None and (pod.is_node_unreachable or utc_now() > deadline + LOST_AFTER)
 
 
-def _wait_for_none(
+def wait_for_none(
     cluster: Cluster, list_obstacles: Callable[[list[Pod], list[Workload]], list[str]], *, timeout_s: float, what: str
 ) -> None:
     """Wait until there is no obstacle. The error after the timeout names those that are left."""

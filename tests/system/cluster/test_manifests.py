@@ -11,6 +11,7 @@ import yaml
 from rapid.definitions.patterns.worker_pinning import pinned_detectors
 from rapid.system.camera import load_and_register_camera
 from rapid.system.cluster.monitoring import ALERTS, PANELS, alert_rules, dashboard
+from rapid.system.cluster.upgrade import FORMATS
 from rapid.system.elastic import default_policies
 from rapid.system.settings import RoleSettings
 from replay.simulated.cluster_plan import ROLES
@@ -281,7 +282,9 @@ def test_pods_get_the_secrets_that_the_manual_names(objects):
             entry["secret"]["secretName"]: entry["secret"].get("items") for entry in pod["volumes"] if "secret" in entry
         }
         if role != "valkey":
-            assert [entry["key"] for entry in files["rapid-redis"]] == [role.replace("elastic", "display")], name
+            assert [entry["key"] for entry in files["rapid-redis"]] == [
+                {"elastic": "display", "rollback": "head"}.get(role, role)
+            ], name
             assert not has_tls or [entry["key"] for entry in files["rapid-valkey-tls"]] == ["ca.crt"], name
 
 
@@ -334,7 +337,7 @@ def get_requests(item):
 
 def test_the_planner_counts_the_pods_and_requests_of_the_summit():
     sets = {
-        item["metadata"]["name"].removeprefix("rapid-"): item
+        item["metadata"]["name"].removeprefix("rapid-").removesuffix(f"-{FORMATS}"): item
         for item in render(K8S / "overlays" / "summit")
         if item["kind"] in {"Deployment", "StatefulSet"}
     }

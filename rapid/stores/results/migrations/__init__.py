@@ -24,6 +24,9 @@ NEWEST_REVISION = "0018"
 OLDEST_REVISION = "0009"
 """The revision of the first release."""
 
+RELEASE_REVISIONS = {"0.10.0": "0016"}
+"""The releases to which a database can go back, with their revisions."""
+
 SCHEMAS = (
     schema,
     file_schema,

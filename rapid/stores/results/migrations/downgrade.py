@@ -9,12 +9,10 @@ from alembic import command
 from alembic.script import ScriptDirectory
 
 from rapid.errors import ConfigurationError
+from rapid.stores.results.migrations import RELEASE_REVISIONS
 from rapid.stores.results.migrations.progress import UnfinishedError
 from rapid.stores.results.migrations.upgrade import MIGRATION_LOCK, claim_file, configure_alembic, read_checked_progress
 from rapid.stores.results.sessions import list_other_roles
-
-RELEASE_REVISIONS = {"0.10.0": "0016"}
-"""The releases to which a database can go back, with their revisions."""
 
 LOCK_TIMEOUT_MS = 10_000
 """Time for which PostgreSQL waits for a table that is in use."""

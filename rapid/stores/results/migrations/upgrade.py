@@ -22,6 +22,7 @@ from rapid.stores.results.migrations import METADATA, NEWEST_REVISION, OLDEST_RE
 from rapid.stores.results.migrations.progress import (
     MigrationProgress,
     UnfinishedError,
+    progress_table,
     read_progress,
     read_revision,
     version_table,
@@ -223,6 +224,7 @@ def _advance(connection: sa.Connection) -> None:
 
         with _alembic_lock, contextlib.suppress(UnfinishedError):
             command.upgrade(configure_alembic(connection), NEWEST_REVISION)
+            progress_table.drop(connection, checkfirst=True)  # An interrupted way back may have left it.
 
 
 def configure_alembic(connection: sa.Connection | None) -> "Config":
