@@ -63,6 +63,8 @@ class FocuserAdvice:
     ----------
     headline, basis
         The first sentence, and the others.
+    doubt
+        The part of the basis that says why a sweep is needed, if the headline does not.
     position, error
         The best position that is known, and its uncertainty. Only a sweep gives an uncertainty.
     growth
@@ -76,6 +78,7 @@ class FocuserAdvice:
     action: FocusAction
     headline: str
     basis: str = ""
+    doubt: str = ""
     position: float | None = None
     error: float | None = None
     current_position: float | None = None
@@ -297,7 +300,7 @@ def advise(
         in_filter = f" in {physical_filter}" if physical_filter else ""
         return replace(unknown, headline=f"No exposure{in_filter} is known to be in focus.", basis=_SWEEP)
     if follower.mismatch < 1 / MIN_SHARPNESS_MISMATCH:
-        return replace(unknown, headline=_describe_mismatch(follower.mismatch), basis=f"{_RESET} {_SWEEP}")
+        return _order_sweep(unknown, _describe_mismatch(follower.mismatch), _RESET)
     history = follower.histories.get(physical_filter, _FilterHistory())
     is_measured = is_same_filter and sweep is None and newest.size is not None
     is_wrong, good_size = history.n_wrong > 0 and is_measured, expected.reference.point.size
@@ -310,10 +313,9 @@ def advise(
     tolerance = max(MIN_WORTHWHILE_DEPTHS * (model.depth or 0.0), expected.error or 0.0, unit.resolution / 2)
     if is_wrong or abs(newest.position - expected.position) > tolerance:
         if is_same_filter and follower.mismatch > MIN_WIDTH_MISMATCH and not newest.ring_diameter:
-            remark = f"A move would not explain that. {_SWEEP}"
-            return replace(advice, headline=_describe_mismatch(follower.mismatch), basis=remark)
+            return _order_sweep(advice, _describe_mismatch(follower.mismatch), "A move would not explain that.")
         if not (model.depth or newest.ring_diameter) and _is_counter_reset(advice, unit):
-            return replace(unknown, headline="The stars are too sharp for so large a move.", basis=f"{_RESET} {_SWEEP}")
+            return _order_sweep(unknown, "The stars are too sharp for so large a move.", _RESET)
         if is_return and history.n_wrong == 1 and not (newest.ring_diameter or newest.has_flat_tops):
             headline, basis = (
                 "The stars are wider since the focuser moved, from seeing or focus.",
@@ -333,6 +335,10 @@ def advise(
     return replace(
         advice, action=FocusAction.STAY, headline=f"Leave the focuser at {unit.format(newest.position)}.", basis=basis
     )
+
+
+def _order_sweep(advice: FocuserAdvice, headline: str, doubt: str) -> FocuserAdvice:
+    return replace(advice, headline=headline, basis=f"{doubt} {_SWEEP}", doubt=doubt)
 
 
 def _is_counter_reset(advice: FocuserAdvice, unit: FocuserUnit) -> bool:

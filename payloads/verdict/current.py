@@ -43,7 +43,7 @@ class Currency(StrEnum):
     """A role or a store has stopped, so that newer exposures would get no verdict."""
 
     UNKNOWN = "unknown"
-    """The job queue cannot be read, so there may be newer exposures."""
+    """The head has not published the camera's situation, or it cannot be read, so there may be newer exposures."""
 
     LATE = "late"
     """The next image is overdue."""

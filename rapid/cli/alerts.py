@@ -103,7 +103,7 @@ def _acknowledge_newest_move(stores: Stores) -> Sequence[Alert]:
     from rapid.cli.night.settling import apply_hindsight
     from rapid.coordination.verdicts.currency import has_final_verdict
     from rapid.coordination.verdicts.moves import acknowledge_moves
-    from rapid.coordination.verdicts.reader import select_last_exposures
+    from rapid.stores.nightlog.night import select_last_exposures
     from rapid.stores.results.newest import read_latest_summaries
 
     stored = select_last_exposures(read_latest_summaries(stores.results, stores.camera.name), now=stores.now)

@@ -16,11 +16,12 @@ import os
 import time
 import uuid
 from collections.abc import AsyncIterator, Iterable, Iterator, Mapping
-from typing import Any, SupportsIndex, cast
+from typing import TYPE_CHECKING, Any, SupportsIndex, cast
 
 from pydantic import BaseModel
 
 from payloads.verdict.verdict import ExposureVerdict
+from rapid.base.runtime.clock import utc_now
 from rapid.base.text.json_text import replace_numpy_values
 from rapid.client.errors import NoAnswerError
 from rapid.client.verdicts import find_verdict, identify_exposures
@@ -44,6 +45,9 @@ from rapid.job_queue.connection import AsyncConnection, BlockingConnection
 from rapid.job_queue.marked_positions import MarkedPosition, wait_for_position
 from rapid.job_queue.operation import AsyncClient, AsyncSession, BlockingClient, BlockingSession, operation
 from rapid.job_queue.redis_operation import Command, RedisOperation, with_retries
+
+if TYPE_CHECKING:
+    from rapid.coordination.verdicts.currency import NewestVerdict
 
 __all__ = [
     "AmpTest",
@@ -331,6 +335,16 @@ class _Client:
     def recent(self, limit: int = 50, *, refused: bool = False) -> RedisOperation[list[RequestRecord]]:
         """Return requests, newest first: accepted ones, or refused ones."""
         return RequestCommands.recent(self._request_commands, int(limit), refused=refused)
+
+    @operation
+    def situation(self) -> RedisOperation["NewestVerdict"]:
+        """Return which exposure's verdict applies now, and whether it is current, as the head has published it.
+
+        Its ``currency`` is ``unknown`` if no head has done so lately. ``stoppage`` says why no new verdict can come.
+        """
+        from rapid.coordination.verdicts.situation import CameraSituation, get_situation
+
+        return ((yield from get_situation(self._request_commands.prefix)) or CameraSituation()).judge(utc_now())
 
     @operation
     def next_verdict(

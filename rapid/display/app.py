@@ -213,6 +213,7 @@ def create_app(
         loops = (
             follower.run(),
             poll_available_roles(reader),
+            reader.follow_situation(),
             reader.backend_monitor.run(),
             prefetcher.run(),
             follow_settling(reader),

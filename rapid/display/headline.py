@@ -12,6 +12,7 @@ from typing import Any
 
 from pydantic import Field, model_validator
 
+from payloads.focus.sweep_result import read_sweep_result
 from payloads.measured import as_finite_float
 from payloads.verdict.models import CauseKind
 from payloads.verdict.verdict import (
@@ -27,7 +28,6 @@ from payloads.verdict.verdict import (
 )
 from rapid.base.text.name_lists import join_first
 from rapid.base.text.plurals import pluralize
-from rapid.coordination.verdicts.best_focus import read_best_focus
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.expected_detectors import detectors_not_read_out
 from rapid.definitions.exposure.stored_metadata import StoredMetadata
@@ -114,7 +114,6 @@ class AvailableRoles(FrozenModel):
         default=True,
         description="Whether a gather, the process that combines detector results into a summary, is responding.",
     )
-    stoppage: str = Field(default="", description="Why no new verdict can come; empty if one can.")
     problem: str = Field(default="", description="Why the next image would not be processed; empty if it will be.")
     advice: str = Field(default="", description="What to do about the problem.")
 
@@ -259,7 +258,7 @@ def make_sweep_headline(
     metrics
         The summary's metrics, including those of `payloads.focus.exposures.SweepPoints.metrics`.
     header_values
-        The exposure's metadata. If it says that more exposures of the sweep will follow, no focus change is advised.
+        The exposure's metadata. If it says that more exposures of the sweep will follow, no result is given.
     size_unit
         The text after a FWHM.
     """
@@ -267,7 +266,7 @@ def make_sweep_headline(
     if header.is_group_unfinished:
         progress = f"Focus sweep, exposure {header.group_index} of {header.group_size}."
         return headline.model_copy(update={"reason": headline.reason or progress})
-    if (best := read_best_focus(metrics)) is None:
+    if (best := read_sweep_result(metrics)) is None:
         note = metrics.get("focus_note")
         return (
             headline.model_copy(update={"also": [*headline.also, f"No best focus yet: {note}."]}) if note else headline
@@ -276,11 +275,11 @@ def make_sweep_headline(
     n_points_note = f" From {n_points:.0f} exposures." if n_points else ""
     if best.is_outside:
         title = "Focus not reached"
-        reason = f"The minimum is at the end of or outside the sweep, near {best.position}.{n_points_note}"
+        reason = f"The minimum is at the end of or outside the sweep, near {best.position_text}.{n_points_note}"
     else:
         fwhm_note = f"; the FWHM there is {fwhm:.2f}{size_unit}" if fwhm else ""
-        title = f"Best focus {best.position}"
-        reason = f"The minimum is at {best.position} ± {best.uncertainty}{fwhm_note}.{n_points_note}"
+        title = f"Best focus {best.position_text}"
+        reason = f"The minimum is at {best.position_text} ± {best.error_text}{fwhm_note}.{n_points_note}"
     if HeadlineStatus.BAD in {headline.mark, headline.so_far}:
         return headline.model_copy(update={"also": [f"{title}: {reason}", *headline.also]})
     is_provisional = headline.so_far is not None
@@ -290,7 +289,6 @@ def make_sweep_headline(
             "grade": title,
             "qualifier": "provisional" if is_provisional else "",
             "reason": reason,
-            "advice": "" if is_provisional else best.action.text,
             "is_plain": headline.mark is HeadlineStatus.GOOD and not best.is_outside,
             "unchecked": [],
         }

@@ -120,6 +120,7 @@ KEYS = (
     KeySpec("requests_open", "set", "head", "head", "entries: until its end", "requests that have not ended"),
     KeySpec("requests_recent", "zset", "head", "all", "5000 are kept", "requests by time of acceptance"),
     KeySpec("requests_refused", "list", "head", "all", "1000 are kept", "refused requests, newest first"),
+    KeySpec("situation", "stream", "head", "all", "15 s after its renewal", "which verdict applies, and until when it is current, JSON"),
     KeySpec("publish_lead", "string", "publish", "publish", "10 s after its renewal", "the active publish role"),
     KeySpec("publish_lead_wake", "list", "publish", "publish", WAKE_EXPIRY, "signal: the active publish role has stopped"),
     KeySpec("publish_sent:DAY", "hash", "publish", "display", "3 d after the last row", "when each row was started and sent [ms]"),

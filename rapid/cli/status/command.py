@@ -258,14 +258,15 @@ def status(
         def read_recent(exposure_id: int, _version: int, _interval_number: float) -> RecentOutcome:
             from rapid.cli.status.verdict import ask_head
             from rapid.coordination.health.reports import read_present_code
-            from rapid.coordination.verdicts.reader import read_queue_news
+            from rapid.coordination.verdicts.reader import read_published_or_news
+            from rapid.coordination.verdicts.situation import CameraSituation
 
-            news = job_queue.connection.run(read_queue_news(job_queue))
+            news = job_queue.connection.run(read_published_or_news(job_queue))
             recent = read_recent_results(
                 settings, job_queue.instrument, exposure_id, news, job_queue.execute(read_present_code)
             )
-            if recent.verdict is None and news.last_summarised is not None:
-                return replace(recent, verdict=ask_head(job_queue, news.last_summarised))
+            if recent.verdict is None and isinstance(news, CameraSituation):
+                return replace(recent, verdict=ask_head(job_queue, news))
             return recent
 
         @lru_cache(maxsize=1)

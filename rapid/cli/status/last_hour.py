@@ -9,6 +9,7 @@ from rapid.errors import RapidError
 if TYPE_CHECKING:
     from rapid.cli.status.verdict import StatusVerdict
     from rapid.coordination.verdicts.reader import QueueNews
+    from rapid.coordination.verdicts.situation import CameraSituation
     from rapid.definitions.pipeline.code import CodeByStage
     from rapid.system.role_settings import RoleSettings
 
@@ -33,7 +34,11 @@ class RecentOutcome:
 
 
 def read_recent_results(
-    settings: "RoleSettings", camera: str, exposure_id: int, news: "QueueNews", present_code: "CodeByStage"
+    settings: "RoleSettings",
+    camera: str,
+    exposure_id: int,
+    news: "CameraSituation | QueueNews",
+    present_code: "CodeByStage",
 ) -> RecentOutcome:
     """Return the results around the newest exposure. They are empty if the store fails, which the alerts' line reports."""
     try:
@@ -45,7 +50,11 @@ def read_recent_results(
 
 
 def _read(
-    settings: "RoleSettings", camera: str, exposure_id: int, news: "QueueNews", present_code: "CodeByStage"
+    settings: "RoleSettings",
+    camera: str,
+    exposure_id: int,
+    news: "CameraSituation | QueueNews",
+    present_code: "CodeByStage",
 ) -> RecentOutcome:
     from rapid.stores.results.location import is_missing_database
 

@@ -20,7 +20,8 @@ from rapid.coordination.health.reports import read_present_code
 from rapid.coordination.inputs.outdated import OutdatedResults, list_code_changes
 from rapid.coordination.requests.models import PROMPT
 from rapid.coordination.verdicts.decide import make_current_verdict
-from rapid.coordination.verdicts.reader import QueueNews, read_queue_news, read_situation
+from rapid.coordination.verdicts.reader import QueueNews, read_published_or_news, read_situation
+from rapid.coordination.verdicts.situation import CameraSituation
 from rapid.definitions.exposure.detector_files import split_uri
 from rapid.definitions.exposure.expected_detectors import describe_measured_rows
 from rapid.definitions.pipeline.code import CodeByStage
@@ -114,11 +115,11 @@ def _describe_exposure(exposure_id: int, stores: Stores) -> Iterator[str]:
     yield from delay_reasons
 
 
-def _read_news(stores: Stores) -> QueueNews:
+def _read_news(stores: Stores) -> CameraSituation | QueueNews:
     if stores.is_stopped:
         return QueueNews(stoppage="The system is not running.")
     try:
-        return stores.job_queue.connection.run(read_queue_news(stores.job_queue))
+        return stores.job_queue.connection.run(read_published_or_news(stores.job_queue))
     except StoreError:
         return QueueNews(stoppage=None)
 

@@ -14,12 +14,13 @@ from rapid.coordination.verdicts.decide import word_verdict
 from rapid.definitions.exposure.names import name_exposure
 from rapid.definitions.exposure.stored_metadata import StoredMetadata
 from rapid.errors import RapidError
+from rapid.job_queue.commands import MAX_RECENT
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
+    from rapid.coordination.verdicts.situation import CameraSituation
     from rapid.job_queue.client import JobQueue
-    from rapid.job_queue.models import BatchState
 
 WARNED_CURRENCIES = frozenset({Currency.WAITING, Currency.STOPPED, Currency.UNKNOWN, Currency.LATE})
 
@@ -65,8 +66,12 @@ class StatusVerdict:
         return lines
 
 
-def ask_head(job_queue: "JobQueue", batch: "BatchState") -> StatusVerdict | None:
-    """Return the verdict on a batch's exposure without the results store; None if no head gives it at once."""
+def ask_head(job_queue: "JobQueue", situation: "CameraSituation") -> StatusVerdict | None:
+    """Return the verdict that applies, without the results store; None if no head gives it at once."""
+    exposure_id = next((arrival.exposure_id for arrival in situation.arrivals if arrival.judged_at), None)
+    key = next((key for key in job_queue.recent(MAX_RECENT) if key.exposure_id == exposure_id), None)
+    if key is None or (batch := job_queue.state(key)) is None:
+        return None
     requests = RequestQueue(job_queue.connection, job_queue.instrument)
     try:
         verdict = job_queue.connection.run(find_verdict(requests, batch.key.exposure_id, by=whoami(), timeout_s=0.0))

@@ -38,6 +38,8 @@ class Arrival:
         When it was enqueued, and when it first had a final verdict, UTC; None if unknown, or not yet.
     has_failed
         Whether its processing has ended without a verdict.
+    version
+        That of its summary; 0 without one.
     """
 
     exposure_id: int
@@ -46,6 +48,7 @@ class Arrival:
     has_failed: bool = False
     exposure_time_s: float = 0.0
     is_sky: bool = True
+    version: int = 0
 
 
 @dataclass(frozen=True)
@@ -60,6 +63,8 @@ class NewestVerdict:
         The exposures that have arrived since, and have no final verdict yet.
     is_outdated
         Whether its advice must no longer be followed.
+    stoppage
+        Why a new exposure would get no verdict; empty if it would get one, or if that is not known.
     """
 
     exposure_id: int | None = None
@@ -67,6 +72,7 @@ class NewestVerdict:
     currency: Currency = Currency.CURRENT
     note: str = ""
     is_outdated: bool = False
+    stoppage: str = ""
 
 
 def has_final_verdict(summary: ExposureSummary) -> bool:
@@ -123,10 +129,11 @@ def judge_currency(
     last
         The newest image.
     stoppage
-        From `find_stoppage`; None if the job queue cannot be read.
+        From `find_stoppage`; None if no head has said so.
     """
     if not chosen:
-        return NewestVerdict()
+        empty = Currency.UNKNOWN if stoppage is None else Currency.STOPPED if stoppage else Currency.QUIET
+        return NewestVerdict(currency=empty, note="There is no exposure yet.", stoppage=stoppage or "")
     current, *later = chosen
     is_archival = last is not None and last.is_archival
     is_over = night_state is NightState.ENDED or (last is not None and now >= last.quiet_at)
@@ -147,4 +154,4 @@ def judge_currency(
     elif last is not None and now >= last.late_at and night_state is NightState.OBSERVING:
         currency, note = Currency.LATE, "The next image is overdue."
     later_ids = tuple(arrival.exposure_id for arrival in later)
-    return NewestVerdict(current.exposure_id, later_ids, currency, note, is_outdated)
+    return NewestVerdict(current.exposure_id, later_ids, currency, note, is_outdated, stoppage or "")

@@ -1,13 +1,11 @@
 """Make the current verdict on an exposure from its summary and the situation of its camera."""
 
 from collections.abc import Sequence
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, field
 
-from payloads.verdict.actions import Action
 from payloads.verdict.current import ActionState, Currency, CurrentAction, CurrentVerdict
 from payloads.verdict.verdict import ExposureVerdict, Judgement, Verdict, recall_advice
-from rapid.alerts.exposures import AlertExposure
-from rapid.coordination.verdicts.best_focus import find_sweep_action
+from rapid.coordination.verdicts.actions import FocusPrediction, list_actions, make_alert_exposure
 from rapid.coordination.verdicts.currency import NewestVerdict
 from rapid.documents import from_attributes
 from rapid.stores.alerts.models import Alert, Order, join_actions
@@ -30,6 +28,7 @@ class Situation:
     opinions: Opinions = field(default_factory=dict)
     alerts: Sequence[Alert] = ()
     newest: NewestVerdict = field(default_factory=NewestVerdict)
+    focus: FocusPrediction | None = None
 
 
 def make_current_verdict(exposure_id: int, summary: ExposureSummary | None, situation: Situation) -> CurrentVerdict:
@@ -57,7 +56,7 @@ def make_current_verdict(exposure_id: int, summary: ExposureSummary | None, situ
         reason=verdict.reason if verdict else "",
         observer_grade=opinion.graded.grade if opinion.graded else None,
         flag=opinion.flag,
-        actions=_list_actions(summary, situation.alerts, is_outdated=is_outdated) if summary else (),
+        actions=_list_actions(summary, situation, is_outdated=is_outdated) if summary else (),
         currency=newest.currency,
         currency_note=newest.note,
         is_outdated=is_outdated,
@@ -74,26 +73,18 @@ def make_exposure_verdict(summary: ExposureSummary, current: CurrentVerdict) -> 
     return from_attributes(ExposureVerdict, summary.verdict, **fields)
 
 
-def list_orders(summary: ExposureSummary) -> list[Order]:
+def list_orders(summary: ExposureSummary, prediction: FocusPrediction | None) -> list[Order]:
     """Return all that an exposure calls for, in the form in which it is acknowledged."""
-    if not _list_advised(summary):
-        return []
-    exposure = AlertExposure.from_summary(summary)
-    sweep_action = find_sweep_action(summary)
-    return (replace(exposure, actions=(sweep_action, *exposure.actions)) if sweep_action else exposure).orders
+    return make_alert_exposure(summary, prediction).orders if list_actions(summary, prediction) else []
 
 
-def _list_advised(summary: ExposureSummary) -> list[Action]:
-    actions = summary.verdict.withhold_early_advice().actions if summary.verdict else ()
-    return [*filter(None, [find_sweep_action(summary)]), *actions]
-
-
-def _list_actions(summary: ExposureSummary, alerts: Sequence[Alert], *, is_outdated: bool) -> tuple[CurrentAction, ...]:
+def _list_actions(summary: ExposureSummary, situation: Situation, *, is_outdated: bool) -> tuple[CurrentAction, ...]:
+    advised, alerts = list_actions(summary, situation.focus), situation.alerts
     if is_outdated:
-        return tuple(CurrentAction(**dict(action), state=ActionState.OUTDATED) for action in _list_advised(summary))
+        return tuple(CurrentAction(**dict(action), state=ActionState.OUTDATED) for action in advised)
 
     actions = []
-    for action, order in zip(_list_advised(summary), list_orders(summary), strict=False):
+    for action, order in zip(advised, list_orders(summary, situation.focus), strict=True):
         acknowledged = find_acknowledged(order, summary.exposure, alerts)
         actions.append(
             CurrentAction(
@@ -124,7 +115,7 @@ def find_acknowledged(order: Order, exposure_id: int, alerts: Sequence[Alert]) -
 def word_verdict(verdict: Verdict, current: CurrentVerdict) -> str:
     """Return a computed verdict in one line, in which only the open actions are orders."""
     past = [action for action in current.actions if action.state is not ActionState.OPEN]
-    if not past and len(current.actions) == len(verdict.actions):
+    if not past and [action.code for action in current.actions] == [action.code for action in verdict.actions]:
         return verdict.text
     text = recall_advice(verdict.description, " ".join(action.acknowledged_text or action.text for action in past))
     return f"{text} Action: {join_actions(current.open_actions)}" if current.open_actions else text

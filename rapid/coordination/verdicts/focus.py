@@ -1,23 +1,36 @@
-"""The one decision on the focus: the current verdict's action, or else what the sweeps and the learned model advise."""
+"""Propose the learned model's action for the current verdict, and describe the action on the focus that counts."""
 
 from dataclasses import replace
-from functools import partial
 
 from payloads.focus.advice import FocusAction, FocuserAdvice
-from payloads.verdict.actions import Advice
-from payloads.verdict.current import ActionState, CurrentAction, CurrentVerdict
-from rapid.alerts.exposures import AlertExposure
+from payloads.verdict.actions import Action, Advice
+from payloads.verdict.current import ActionState, CurrentVerdict
 from rapid.base.runtime.clock import utc_now
+from rapid.coordination.verdicts.actions import FOCUS_CODES, MOVE_CODE, SWEEP_CODE, FocusPrediction
 from rapid.coordination.verdicts.currency import NewestVerdict
-from rapid.coordination.verdicts.decide import Situation, find_acknowledged, make_current_verdict
+from rapid.coordination.verdicts.decide import Situation, make_current_verdict
 from rapid.judging.hindsight import NO_HINDSIGHT, read_stored_hindsight
-from rapid.stores.alerts.models import Order
 from rapid.stores.alerts.store import AlertStore
 from rapid.stores.nightlog.opinions import read_opinions
 from rapid.stores.results.due import NightKey
 from rapid.stores.results.focus import FocusAdvice, FocusState, FocusStore
-from rapid.stores.results.models import ExposureSummary
 from rapid.stores.results.store import ResultsStore
+
+
+def predict_focus(store: FocusStore, state: FocusState) -> FocusPrediction | None:
+    """Return what the model proposes after the last exposure of a night; None if the focuser can stay."""
+    if not state.night.points:
+        return None
+    advice, newest, unit = store.predict(state), state.night.points[-1], store.unit
+    if advice.action is FocusAction.MOVE and advice.position is not None:
+        error = None if advice.error is None else unit.round_error(advice.error)
+        position = unit.round(advice.position)
+        action = Action(code=MOVE_CODE, text=advice.headline, value=position, error=error, unit=unit.name)
+    elif advice.action is FocusAction.SWEEP and newest.size is not None:  # A sweep needs stars.
+        action = Action(code=SWEEP_CODE, text=Advice.SWEEP_FOCUS_AT_BREAK.value, can_wait=True)
+    else:
+        return None
+    return FocusPrediction(exposure_id=newest.exposure_id, action=action, has_position=advice.position is not None)
 
 
 def read_focus_advice(
@@ -28,60 +41,57 @@ def read_focus_advice(
     physical_filter: str | None = None,
     temperature_c: float | None = None,
 ) -> FocusAdvice:
-    """Return the advice that every reader shows. This blocks, and raises `RefusedError` without a focuser."""
-    describe = partial(store.describe, state, physical_filter=physical_filter, temperature_c=temperature_c)
+    """Return the current verdict's action on the focus with its basis, or the prediction for other conditions.
+
+    This blocks, and raises `RefusedError` without a focuser.
+    """
     advice = store.predict(state, physical_filter=physical_filter, temperature_c=temperature_c)
-    if (summary := store.read_newest_summary(state)) is None:
-        return describe(advice)
-
-    hindsight = read_stored_hindsight(results, NightKey(summary.camera, summary.run, summary.day_obs)) or NO_HINDSIGHT
-    summary = hindsight.revise_one(summary)
-    alerts = AlertStore(results.engine).list_with_orders(summary.camera, now=utc_now())
-    opinions = read_opinions(results, summary.camera, summary.day_obs)
-    current = make_current_verdict(
-        summary.exposure, summary, Situation(opinions, alerts, NewestVerdict(summary.exposure))
-    )
-    if physical_filter in {None, state.night.points[-1].physical_filter} and temperature_c is None:
-        advice = decide_focus(advice, current)
-
-    described = describe(advice)
-    order = make_focus_order(described, summary)
-    if order is None or (acknowledged := find_acknowledged(order, summary.exposure, alerts)) is None:
-        return described
-    basis = f"The advice at the time was “{acknowledged.text}” {advice.basis}".strip()
-    advice = replace(advice, headline="The move is acknowledged.", basis=basis)
-    return describe(advice).model_copy(update={"is_acknowledged": True})
+    summary, is_acknowledged = store.read_newest_summary(state), False
+    if summary and physical_filter in {None, state.night.points[-1].physical_filter} and temperature_c is None:
+        hindsight = read_stored_hindsight(results, NightKey(summary.camera, summary.run, summary.day_obs))
+        situation = Situation(
+            read_opinions(results, summary.camera, summary.day_obs),
+            AlertStore(results.engine).list_with_orders(summary.camera, now=utc_now()),
+            NewestVerdict(summary.exposure),
+            predict_focus(store, state),
+        )
+        current = make_current_verdict(summary.exposure, (hindsight or NO_HINDSIGHT).revise_one(summary), situation)
+        is_in_sweep = summary.exposure in state.night.sweep_by_exposure
+        advice = word_focus_advice(advice, current, is_in_sweep=is_in_sweep)
+        is_acknowledged = any(
+            one.code == MOVE_CODE and one.state is ActionState.ACKNOWLEDGED for one in current.actions
+        )
+    described = store.describe(state, advice, physical_filter=physical_filter, temperature_c=temperature_c)
+    return described.model_copy(update={"is_acknowledged": is_acknowledged})
 
 
-def decide_focus(advice: FocuserAdvice, current: CurrentVerdict) -> FocuserAdvice:
-    """Return the advice that counts. A verdict also knows the stars' profiles, the baselines and the observer's grade."""
-    # An escalated action has the text of the new advice, but keeps its code.
-    actions = {Advice.SWEEP_FOCUS.code if one.text == Advice.SWEEP_FOCUS else one.code: one for one in current.actions}
-    if current.is_outdated and actions.keys() & {Advice.SET_FOCUSER.code, Advice.SWEEP_FOCUS.code}:
-        return replace(advice, action=FocusAction.STAY, headline="Leave the focuser where it is.", basis=current.note)
-    if (move := actions.get(Advice.SET_FOCUSER.code)) and move.value is not None and not _agrees(advice, move):
-        advice = replace(advice, position=move.value, error=move.error)
-        return replace(advice, action=FocusAction.MOVE, headline=move.text, basis=current.reason)
-    sweep = actions.get(Advice.SWEEP_FOCUS.code)
-    if sweep and sweep.state is not ActionState.OUTDATED and not sweep.can_wait and advice.action is FocusAction.STAY:
-        return replace(advice, action=FocusAction.SWEEP, headline=current.reason, basis=sweep.text)
-    return advice
+def word_focus_advice(predicted: FocuserAdvice, current: CurrentVerdict, *, is_in_sweep: bool) -> FocuserAdvice:
+    """Return a current verdict's action on the focus. The prediction only adds its positions and its reasons."""
+    actions = {one.code: one for one in current.actions if one.code in FOCUS_CODES and not current.is_outdated}
+    if (move := actions.get(MOVE_CODE)) and move.value is not None:
+        is_predicted = predicted.action is FocusAction.MOVE and move.model_copy(
+            update={"value": predicted.position, "error": None}
+        ).repeats(move.model_copy(update={"error": None}))
+        headline, basis = move.text, predicted.basis if is_predicted else current.reason
+        if move.state is ActionState.ACKNOWLEDGED:
+            headline, basis = (
+                "The move is acknowledged.",
+                f"The advice at the time was “{move.acknowledged_text}” {basis}",
+            )
+        moved = replace(predicted, action=FocusAction.MOVE, position=move.value, error=move.error)
+        return replace(moved, headline=headline, basis=basis.strip())
 
+    sweep, is_sweep_predicted = actions.get(SWEEP_CODE), predicted.action is FocusAction.SWEEP
+    if sweep and (is_sweep_predicted or not sweep.can_wait):
+        headline = predicted.headline if is_sweep_predicted else current.reason
+        return replace(
+            predicted, action=FocusAction.SWEEP, headline=headline, basis=f"{predicted.doubt} {sweep.text}".strip()
+        )
 
-def _agrees(advice: FocuserAdvice, move: CurrentAction) -> bool:
-    predicted = move.model_copy(update={"value": advice.position, "error": None})
-    return advice.action is FocusAction.MOVE and predicted.repeats(move.model_copy(update={"error": None}))
-
-
-def make_focus_order(advice: FocusAdvice, summary: ExposureSummary) -> Order | None:
-    """Return the move that is advised after an exposure, in the form in which it is acknowledged; None without one."""
-    if advice.action is not FocusAction.MOVE:
-        return None
-    return Order(
-        code=Advice.SET_FOCUSER.code,
-        text=advice.headline,
-        value=advice.position,
-        error=advice.error,
-        unit=advice.unit,
-        exposed_at=AlertExposure.from_summary(summary).exposed_at,
-    )
+    remarks = [action.text for action in actions.values()]
+    if predicted.action is FocusAction.STAY:
+        return replace(predicted, basis=" ".join([predicted.basis, *remarks]).strip())
+    if is_sweep_predicted and (is_in_sweep or predicted.position is None):  # There is no position at which to stay.
+        return predicted if is_in_sweep else replace(predicted, basis=" ".join([predicted.doubt, *remarks]).strip())
+    basis = " ".join([current.note or current.reason or predicted.headline * is_sweep_predicted, *remarks]).strip()
+    return replace(predicted, action=FocusAction.STAY, headline="Leave the focuser where it is.", basis=basis)

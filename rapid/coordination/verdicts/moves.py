@@ -1,10 +1,11 @@
-"""Acknowledge the moves that an exposure or the advice on the focus orders, whether or not an alert carries them."""
+"""Acknowledge the moves that the current verdict on an exposure orders, whether or not an alert carries them."""
 
 from collections.abc import Sequence
 
 from rapid.base.runtime.clock import utc_now
+from rapid.coordination.verdicts.actions import has_focuser
 from rapid.coordination.verdicts.decide import find_acknowledged, list_ordering_alerts, list_orders
-from rapid.coordination.verdicts.focus import make_focus_order, read_focus_advice
+from rapid.coordination.verdicts.focus import predict_focus
 from rapid.definitions.camera.models import Camera
 from rapid.errors import RefusedError
 from rapid.stores.alerts.models import Alert, Order
@@ -15,13 +16,9 @@ from rapid.stores.results.store import ResultsStore
 
 
 def _list_moves(results: ResultsStore, camera: Camera, summary: ExposureSummary) -> list[Order]:
-    moves = [order for order in list_orders(summary) if order.value is not None]
-    if not camera.has_hexapod and camera.headers.focus is not None:
-        store = FocusStore(results, camera)
-        advice = read_focus_advice(results, store, store.read_state())
-        if advice.exposure_id == summary.exposure and (order := make_focus_order(advice, summary)):
-            moves += [] if any(map(order.repeats, moves)) else [order]
-    return moves
+    store = FocusStore(results, camera)
+    prediction = predict_focus(store, store.read_state()) if has_focuser(camera) else None
+    return [order for order in list_orders(summary, prediction) if order.value is not None]
 
 
 def acknowledge_moves(results: ResultsStore, camera: Camera, summary: ExposureSummary, *, by: str) -> Sequence[Alert]:

@@ -1,42 +1,69 @@
-"""Read the situation of a camera from the results store and the job queue, for a reader that follows no events."""
+"""Assemble the situation of a camera from the job queue and the results store.
 
-from collections.abc import Sequence
-from dataclasses import dataclass
-from datetime import UTC, datetime, timedelta
+The head does that for everybody. A reader does it only while no head publishes a record, and its result never says that a
+verdict is current.
+"""
 
-from rapid.alerts.rhythm import AnnouncedVisit
+from collections.abc import Iterable, Sequence
+from dataclasses import dataclass, replace
+from datetime import datetime, timedelta
+from typing import TYPE_CHECKING, Any
+
+from rapid.alerts.rhythm import RHYTHM_WINDOW, AnnouncedVisit, Beat
 from rapid.base.runtime.clock import utc_now
 from rapid.base.runtime.iterables import group_by
 from rapid.coordination.health.findings import list_findings
 from rapid.coordination.health.reader import read_work
 from rapid.coordination.next_visit.schedule import N_ANNOUNCED_VISITS, make_schedule
 from rapid.coordination.next_visit.store import get_announced
-from rapid.coordination.verdicts.currency import (
-    Arrival,
-    choose_current_exposure,
-    find_stoppage,
-    has_final_verdict,
-    judge_currency,
-)
+from rapid.coordination.verdicts.actions import FocusPrediction, has_focuser
+from rapid.coordination.verdicts.currency import Arrival, find_stoppage, has_final_verdict
 from rapid.coordination.verdicts.decide import Situation
 from rapid.coordination.verdicts.last_image import LastImage, describe_last_image, make_beat
+from rapid.coordination.verdicts.situation import CameraSituation, get_situation
+from rapid.definitions.camera.models import Camera
+from rapid.definitions.exposure.arrival_stamp import find_newest_exposure, get_clock_epoch
 from rapid.definitions.exposure.ids import chronological_key, exposure_id_to_day_obs
+from rapid.definitions.exposure.models import is_on_sky
 from rapid.definitions.exposure.stored_metadata import StoredMetadata
 from rapid.definitions.exposure.times import as_utc
-from rapid.job_queue.commands import MAX_RECENT, JobQueueCommands
+from rapid.definitions.pipeline.store import main_pipeline
+from rapid.job_queue.commands import JobQueueCommands
 from rapid.job_queue.models import PROMPT, BatchKey, BatchState
-from rapid.job_queue.redis_operation import RedisOperation
+from rapid.job_queue.redis_operation import Command, RedisOperation, read_newest_id
 from rapid.stores.alerts.night_state import NightStateStore
 from rapid.stores.alerts.store import AlertStore
 from rapid.stores.nightlog.night import select_main_pipeline_summaries
 from rapid.stores.nightlog.opinions import read_opinions
-from rapid.stores.results.models import ExposureSummary
-from rapid.stores.results.newest import read_latest_summaries, select_newest_summaries
+from rapid.stores.results.due import DueStore, NightKey
+from rapid.stores.results.models import SETTLED, DetectorState, ExposureSummary
+from rapid.stores.results.newest import LatestSummaries
 from rapid.stores.results.registry import find_camera
 from rapid.stores.results.store import ResultsStore
 
-MAX_WAITING_EXPOSURES = 20
-"""Number of exposures in the job queue that are searched for one with a summary."""
+if TYPE_CHECKING:
+    from rapid.stores.results.focus import FocusStore
+
+N_RECENT_BATCHES, MAX_WAITING_EXPOSURES = 200, 20
+"""Numbers of the last batches in the job queue, and of their exposures, that are searched for one with a summary."""
+
+N_QUARANTINED = 20
+
+
+@dataclass(frozen=True)
+class _Exposure:
+    """An exposure with the batch or the summary of its main pipeline, which has ``n_expected`` detectors."""
+
+    arrival: Arrival
+    info: dict[str, Any]
+    pipeline: str = ""
+    n_expected: int = 0
+    word: str = ""
+
+    @property
+    def place(self) -> tuple[int, int, int]:
+        """A key that sorts the exposures of a night as they were taken."""
+        return get_clock_epoch(self.info), chronological_key(self.arrival.exposure_id), self.arrival.exposure_id
 
 
 @dataclass(frozen=True)
@@ -46,119 +73,208 @@ class QueueNews:
     Attributes
     ----------
     stoppage
-        From `find_stoppage`; None if the job queue cannot be read.
-    arrivals
-        The exposures without any summary that are newer than all others, newest first.
-    last_summarised
-        The batch of the exposure before them; None if the job queue has none.
-    visits
-        The announced visits.
+        From `find_stoppage`; None if it is not known.
+    waiting
+        The newest exposures that have no summary yet.
+    as_of
+        The id of the last event before it was read.
     """
 
     stoppage: str | None
-    arrivals: Sequence[Arrival] = ()
-    last_summarised: BatchState | None = None
+    waiting: Sequence[_Exposure] = ()
     visits: Sequence[AnnouncedVisit] = ()
+    as_of: str = "0-0"
 
 
-def read_queue_news(job_queue: JobQueueCommands) -> RedisOperation[QueueNews]:
-    """Return whether a role has stopped, and which exposures wait."""
+def read_queue_news(job_queue: JobQueueCommands, run: str = PROMPT) -> RedisOperation[QueueNews]:
+    """Return whether a role has stopped, which exposures wait, and which visits are announced."""
+    as_of = yield from read_newest_id(f"{job_queue.prefix}events")
     work, now = (yield from read_work(job_queue.prefix)), utc_now()
-    stoppage = find_stoppage(work.status, list_findings(work))
     announced = yield from get_announced(job_queue.prefix, N_ANNOUNCED_VISITS)
-    visits = make_schedule(announced, queue_now_ms=work.status.now_ms, now=now)
-    arrivals: list[Arrival] = []
-    for keys in (yield from _list_newest_batches(job_queue)):
-        states = []
-        for key in keys:
-            states.append((yield from JobQueueCommands.state(job_queue, key)))  # noqa: PERF401 - a comprehension cannot yield
-        batch = max(filter(None, states), key=lambda state: len(state.expected), default=None)
-        if batch is None or batch.version:
-            return QueueNews(stoppage, arrivals, batch, visits)
-        arrived_at = now - timedelta(milliseconds=work.status.now_ms - batch.posted_ms)
-        exposure_time_s = StoredMetadata(batch.info).exposure_time_s or 0.0
-        arrivals.append(Arrival(batch.key.exposure_id, arrived_at, exposure_time_s=exposure_time_s))
-    return QueueNews(stoppage, arrivals, visits=visits)
+    recent = yield from JobQueueCommands.recent(job_queue, N_RECENT_BATCHES)
+    keys = group_by((key for key in recent if key.run == run and not key.is_build), lambda key: key.exposure_id)
 
+    # The newest exposure has the highest id, or after a clock was set back, it is the last that was enqueued.
+    batches: dict[int, BatchState | None] = {}
+    for order in (sorted(keys, key=chronological_key, reverse=True), list(keys)):
+        for exposure_id in order[:MAX_WAITING_EXPOSURES]:
+            if exposure_id not in batches:
+                batches[exposure_id] = yield from _read_waiting_batch(job_queue, keys[exposure_id])
+            if batches[exposure_id] is None:
+                break
 
-def _list_newest_batches(job_queue: JobQueueCommands) -> RedisOperation[list[list[BatchKey]]]:
-    """Return the batches of the last exposures of the newest night, by exposure, newest first."""
-    if not (newest := (yield from JobQueueCommands.newest(job_queue))):
-        return []
-    last_id = newest[0].exposure_id
-    earlier = group_by(
-        (
-            key
-            for key in (yield from JobQueueCommands.recent(job_queue, MAX_RECENT))
-            if key.run == PROMPT and not key.is_build and _is_earlier_in_night(key.exposure_id, last_id)
-        ),
-        lambda key: key.exposure_id,
-    )
-    order = sorted(earlier, key=chronological_key, reverse=True)[:MAX_WAITING_EXPOSURES]
-    return [newest, *(earlier[exposure_id] for exposure_id in order)]
-
-
-def _is_earlier_in_night(exposure_id: int, other_id: int) -> bool:
-    is_same_night = exposure_id_to_day_obs(exposure_id) == exposure_id_to_day_obs(other_id)
-    return is_same_night and chronological_key(exposure_id) < chronological_key(other_id)
-
-
-def select_last_exposures(summaries: Sequence[ExposureSummary], *, now: datetime) -> list[ExposureSummary]:
-    """Return the main summary of the exposure that was taken last, and those of the earlier ones of its night."""
-    if not summaries:
-        return []
-    last_id = select_newest_summaries(summaries, now=now)[0].exposure
-    of_night = (one for one in summaries if one.exposure == last_id or _is_earlier_in_night(one.exposure, last_id))
-    return select_main_pipeline_summaries(of_night)[::-1]
-
-
-def describe_stored_image(
-    newest_first: Sequence[ExposureSummary], *, now: datetime, visits: Sequence[AnnouncedVisit] = ()
-) -> LastImage | None:
-    """Return the newest of some exposures as the last image. The times of their summaries stand for their arrivals."""
-    if not newest_first or (last := newest_first[0]).gathered_at is None:
-        return None
-    earlier = [
-        make_beat(summary.info, arrived_at=as_utc(summary.gathered_at or now), is_sky=summary.is_sky)
-        for summary in newest_first[1:]
-    ]
-    return describe_last_image(
-        last.exposure,
-        last.verdict.word if last.verdict else "",
-        find_camera(last.camera),
-        arrived_at=as_utc(last.gathered_at),
-        info=last.info,
-        is_sky=last.is_sky,
-        earlier=sorted(earlier, key=lambda beat: beat.ended_at),
-        visits=visits,
+    queue_zero = now - timedelta(milliseconds=work.status.now_ms)
+    return QueueNews(
+        find_stoppage(work.status, list_findings(work)),
+        [_describe_batch(batch, queue_zero) for batch in batches.values() if batch],
+        make_schedule(announced, queue_now_ms=work.status.now_ms, now=now),
+        as_of,
     )
 
 
-def _make_arrival(summary: ExposureSummary) -> Arrival:
+def read_published_or_news(
+    job_queue: JobQueueCommands, run: str = PROMPT
+) -> RedisOperation[CameraSituation | QueueNews]:
+    """Return the head's record. Without one, return the news of the job queue, which cannot vouch for a verdict."""
+    if run == PROMPT and (situation := (yield from get_situation(job_queue.prefix))):
+        return situation
+    news = yield from read_queue_news(job_queue, run)
+    return replace(news, stoppage=news.stoppage or None)
+
+
+def _read_waiting_batch(job_queue: JobQueueCommands, keys: Sequence[BatchKey]) -> RedisOperation[BatchState | None]:
+    """Return the main one of an exposure's batches; None if that has a summary."""
+    if len(keys) == 1 and int((yield Command(("HGET", f"{job_queue.prefix}batch:{keys[0].id}", "version"))) or 0):
+        return None  # This spares decoding the metrics of all its detectors.
+    states = {}
+    for key in keys:
+        if state := (yield from JobQueueCommands.state(job_queue, key)):
+            states[key.pipeline] = state
+    batch = states[main_pipeline({name: len(state.expected) for name, state in states.items()})] if states else None
+    return None if batch is None or batch.version else batch
+
+
+def _describe_batch(batch: BatchState, queue_zero: datetime) -> _Exposure:
+    states = {status.state for status in batch.detectors.values()}
+    has_failures = not states.isdisjoint({DetectorState.FAILED, DetectorState.QUARANTINED})
+    arrival = Arrival(
+        batch.key.exposure_id,
+        queue_zero + timedelta(milliseconds=batch.posted_ms),
+        has_failed=has_failures and states <= SETTLED and not batch.finished,
+        exposure_time_s=StoredMetadata(batch.info).exposure_time_s or 0.0,
+        is_sky=is_on_sky(batch.image_type, batch.info),
+    )
+    return _Exposure(arrival, batch.info, batch.key.pipeline, len(batch.expected))
+
+
+def _describe_summary(summary: ExposureSummary) -> _Exposure:
     gathered_at = as_utc(summary.gathered_at) if summary.gathered_at else None
-    return Arrival(
+    is_settled = all(status.state in SETTLED for status in summary.detectors.values())
+    arrival = Arrival(
         summary.exposure,
         gathered_at,
         judged_at=gathered_at if has_final_verdict(summary) else None,
-        has_failed=summary.verdict is None or not summary.n_finished,
+        has_failed=summary.verdict is None if summary.n_finished else is_settled,
         exposure_time_s=summary.metadata.exposure_time_s or 0.0,
         is_sky=summary.is_sky,
+        version=summary.version,
     )
+    word = summary.verdict.word if summary.verdict else ""
+    return _Exposure(arrival, summary.info, summary.pipeline, summary.n_expected, word)
 
 
-def read_situation(results: ResultsStore, camera: str, day_obs: int, news: QueueNews) -> Situation:
-    """Return the situation for the exposures of one night. This blocks."""
-    now = utc_now()
-    stored = select_last_exposures(read_latest_summaries(results, camera), now=now)
-    stored_ids = {summary.exposure for summary in stored}
-    waiting = [arrival for arrival in news.arrivals if arrival.exposure_id not in stored_ids]
-    chosen = choose_current_exposure([*waiting, *map(_make_arrival, stored)], now=now)
+def _select_last_night(exposures: Iterable[_Exposure], *, now: datetime) -> list[_Exposure]:
+    """Return the exposure that was taken last, and the earlier ones of its night, newest first."""
+    by_place = sorted(exposures, key=lambda exposure: exposure.place, reverse=True)
+    newest_id = find_newest_exposure(((one.place[0], one.arrival.exposure_id) for one in by_place), now=now)
+    night = exposure_id_to_day_obs(newest_id or 0)
+    return [exposure for exposure in by_place if exposure_id_to_day_obs(exposure.arrival.exposure_id) == night]
 
-    last = describe_stored_image(stored, now=now, visits=news.visits)
-    if last and waiting:  # An image has just arrived, so none is overdue.
-        last = last.model_copy(update={"late_at": datetime.max.replace(tzinfo=UTC)})
-    night_state = NightStateStore(results.engine).current(camera).state
-    newest = judge_currency(chosen, last, stoppage=news.stoppage, night_state=night_state, now=now)
-    return Situation(
-        read_opinions(results, camera, day_obs), AlertStore(results.engine).list_with_orders(camera, now=now), newest
-    )
+
+class SituationAssembler:
+    """Assembles the situation of one camera, again and again. Its methods block, and must not run concurrently."""
+
+    def __init__(self, results: ResultsStore, camera: Camera | str, run: str = PROMPT) -> None:
+        self._results, self._run = results, run
+        self._name, self._camera = (camera, find_camera(camera)) if isinstance(camera, str) else (camera.name, camera)
+        self._summaries = LatestSummaries(results, self._name, run)
+        self._arrivals: dict[int, Arrival] = {}
+        """When each exposure was first seen and judged. A later summary must not make it new again."""
+        self._beats: dict[int, Beat] = {}
+        self._focus_store: FocusStore | None = None
+        self._focus: tuple[object, FocusPrediction | None] = None, None
+
+    def complete(self, found: CameraSituation | QueueNews) -> CameraSituation:
+        """Return a published record as it is, or else assemble one from the news of the job queue."""
+        if isinstance(found, CameraSituation):
+            return found
+
+        now = utc_now()
+        exposures = list(map(self._keep_first_times, self._list_exposures(found, now)))
+        self._arrivals = {exposure.arrival.exposure_id: exposure.arrival for exposure in exposures}
+        arrivals = list(self._arrivals.values())
+        n_unjudged = next((index for index, arrival in enumerate(arrivals) if arrival.judged_at), len(arrivals))
+        return CameraSituation(
+            as_of=found.as_of,
+            arrivals=tuple(arrivals[: n_unjudged + 1]),
+            last=self._describe_last_image(exposures, found.visits) if exposures else None,
+            night_state=NightStateStore(self._results.engine).current(self._name).state,
+            stoppage=found.stoppage,
+            focus=self._predict_focus(exposure_id_to_day_obs(arrivals[0].exposure_id)) if arrivals else None,
+        )
+
+    def _list_exposures(self, news: QueueNews, now: datetime) -> list[_Exposure]:
+        summaries = select_main_pipeline_summaries(self._summaries.read())
+        by_id = {summary.exposure: _describe_summary(summary) for summary in summaries}
+        for waiting in news.waiting:
+            stored = by_id.setdefault(waiting.arrival.exposure_id, waiting)
+            sizes = {one.pipeline: one.n_expected for one in (waiting, stored)}
+            if main_pipeline(sizes) != stored.pipeline:
+                by_id[waiting.arrival.exposure_id] = waiting
+
+        epoch = max((exposure.place[0] for exposure in by_id.values()), default=0)
+        for raw in self._results.quarantined(self._name, limit=N_QUARANTINED, are_errors=True):
+            if raw.exposure is not None and raw.detector is not None:
+                at = as_utc(raw.quarantined_at)
+                is_new = all(at >= (one.arrival.arrived_at or now) for one in by_id.values())
+                arrival = Arrival(raw.exposure, at, has_failed=True)
+                by_id.setdefault(raw.exposure, _Exposure(arrival, {"clock_epoch": epoch * is_new}))
+        return _select_last_night(by_id.values(), now=now)
+
+    def _keep_first_times(self, exposure: _Exposure) -> _Exposure:
+        arrival = exposure.arrival
+        if (known := self._arrivals.get(arrival.exposure_id)) is None or known.has_failed:
+            return exposure
+        judged_at = known.judged_at or arrival.judged_at  # A late CCD can make a later verdict provisional again.
+        arrival = replace(arrival, arrived_at=known.arrived_at or arrival.arrived_at, judged_at=judged_at)
+        return replace(exposure, arrival=arrival)
+
+    def _describe_last_image(
+        self, exposures: Sequence[_Exposure], visits: Sequence[AnnouncedVisit]
+    ) -> LastImage | None:
+        newest = exposures[0]
+        newest_id, night = newest.arrival.exposure_id, exposure_id_to_day_obs(newest.arrival.exposure_id)
+        beats = {one: beat for one, beat in self._beats.items() if exposure_id_to_day_obs(one) == night}
+        for exposure in exposures:
+            arrival = exposure.arrival
+            if arrival.exposure_id not in beats and arrival.arrived_at and exposure.pipeline:
+                beats[arrival.exposure_id] = make_beat(
+                    exposure.info, arrived_at=arrival.arrived_at, is_sky=arrival.is_sky
+                )
+        end = max((beat.ended_at for beat in beats.values()), default=utc_now())
+        self._beats = {
+            one: beat for one, beat in beats.items() if one in self._arrivals or end - beat.ended_at <= RHYTHM_WINDOW
+        }
+        earlier = (beat for exposure_id, beat in self._beats.items() if exposure_id != newest_id)
+        return describe_last_image(
+            newest_id,
+            newest.word,
+            self._camera,
+            arrived_at=newest.arrival.arrived_at,
+            info=newest.info,
+            is_sky=newest.arrival.is_sky,
+            earlier=sorted(earlier, key=lambda beat: beat.ended_at),
+            visits=visits,
+        )
+
+    def _predict_focus(self, day_obs: int) -> FocusPrediction | None:
+        if self._camera is None or not has_focuser(self._camera) or not self._summaries.state:
+            return None
+        inputs = (
+            self._summaries.state,
+            DueStore(self._results.engine).read_stamp(NightKey(self._name, self._run, day_obs)),
+        )
+        if inputs != self._focus[0]:
+            from rapid.coordination.verdicts.focus import predict_focus  # The head starts without numpy.
+            from rapid.stores.results.focus import FocusStore
+
+            store = self._focus_store = self._focus_store or FocusStore(self._results, self._camera, self._run)
+            self._focus = inputs, predict_focus(store, store.read_state())
+        return self._focus[1]
+
+
+def read_situation(results: ResultsStore, camera: str, day_obs: int, found: CameraSituation | QueueNews) -> Situation:
+    """Return the situation for the exposures of one night, given the result of `read_published_or_news`. This blocks."""
+    record, now = SituationAssembler(results, camera).complete(found), utc_now()
+    alerts = AlertStore(results.engine).list_with_orders(camera, now=now)
+    return Situation(read_opinions(results, camera, day_obs), alerts, record.judge(now), record.focus)

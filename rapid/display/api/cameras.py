@@ -14,11 +14,11 @@ from rapid.coordination.verdicts.decide import make_current_verdict
 from rapid.coordination.verdicts.last_image import LastImage
 from rapid.coordination.verdicts.reader import (
     QueueNews,
-    describe_stored_image,
-    read_queue_news,
+    SituationAssembler,
+    read_published_or_news,
     read_situation,
-    select_last_exposures,
 )
+from rapid.coordination.verdicts.situation import CameraSituation
 from rapid.definitions.camera.store import list_cameras
 from rapid.definitions.exposure.names import short_name_exposure
 from rapid.display.current_headline import ShownVerdict, show_verdict
@@ -31,6 +31,7 @@ from rapid.errors import StoreError
 from rapid.job_queue.commands import JobQueueCommands
 from rapid.judging.hindsight import NO_HINDSIGHT, read_stored_hindsight
 from rapid.stores.alerts.night_state import NightState, NightStateStore
+from rapid.stores.nightlog.night import select_last_exposures
 from rapid.stores.results.due import NightKey
 from rapid.stores.results.models import ExposureSummary
 from rapid.stores.results.newest import read_latest_summaries
@@ -119,13 +120,13 @@ async def _read_served_camera(reader: EventReader) -> CameraState:
 async def _read_other_camera(reader: EventReader, camera: str, address: str) -> CameraState:
     """Return the state of a camera of which this display knows only the stored results, if any."""
     results, now = reader.results, utc_now()
-    news = QueueNews(stoppage=None)
+    found: CameraSituation | QueueNews = QueueNews(stoppage=None)
     with contextlib.suppress(StoreError):  # This display's account may have no access to that camera.
-        found = await reader.job_queue.connection.run(
-            read_queue_news(JobQueueCommands(reader.settings.redis_url, camera))
-        )
-        if not found.stoppage or found.last_summarised or found.arrivals:  # Otherwise it may well use another Redis.
-            news = found
+        job_queue = JobQueueCommands(reader.settings.redis_url, camera)
+        news = await reader.job_queue.connection.run(read_published_or_news(job_queue))
+        has_jobs = await reader.job_queue.connection.run(JobQueueCommands.recent(job_queue, 1))
+        if has_jobs or isinstance(news, CameraSituation):  # Otherwise it may well use another Redis.
+            found = news
 
     def read() -> CameraState:
         stored = select_last_exposures(read_latest_summaries(results, camera, limit=N_RECENT_SUMMARIES), now=now)
@@ -135,14 +136,14 @@ async def _read_other_camera(reader: EventReader, camera: str, address: str) -> 
             return CameraState(camera=camera, address=address, headline=headline)
 
         night = NightKey(camera, stored[0].run, stored[0].day_obs)
-        situation = read_situation(results, camera, night.day_obs, news)
+        record = SituationAssembler(results, camera).complete(found)
+        situation = read_situation(results, camera, night.day_obs, record)
         summary = next((one for one in stored if one.exposure == situation.newest.exposure_id), stored[0])
         summary = (read_stored_hindsight(results, night) or NO_HINDSIGHT).revise_one(summary)
         current = show_verdict(
-            make_current_verdict(summary.exposure, summary, situation), make_verdict_headline(summary.verdict)
+            make_current_verdict(summary.exposure, summary, situation), summary.verdict, make_verdict_headline
         )
-        last = describe_stored_image(stored, now=now, visits=news.visits)
-        return _make_state(summary, current, last, address=address, base_path=reader.settings.base_path)
+        return _make_state(summary, current, record.last, address=address, base_path=reader.settings.base_path)
 
     state = await reader.query_results(read)
     night = await reader.query_results(lambda: NightStateStore(results.engine).current(camera))

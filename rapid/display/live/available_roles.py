@@ -12,9 +12,7 @@ import structlog
 from rapid.base.runtime.clock import utc_now
 from rapid.coordination.health.findings import ABSENT_ROLES, FindingKind, HealthFinding, list_findings
 from rapid.coordination.health.reader import read_work
-from rapid.coordination.next_visit.schedule import N_ANNOUNCED_VISITS, make_schedule
-from rapid.coordination.next_visit.store import get_announced
-from rapid.coordination.verdicts.currency import SCIENCE_POOL, find_stoppage
+from rapid.coordination.verdicts.currency import SCIENCE_POOL
 from rapid.display.headline import AvailableRoles
 from rapid.display.live.backend_health import needs_banner
 from rapid.display.live.reader import EventReader
@@ -90,14 +88,13 @@ def available_roles(
         n_starting=n_starting,
         has_head=bool(status.leader),
         has_gather=all(finding.kind is not FindingKind.NO_GATHER for finding in findings),
-        stoppage=find_stoppage(status, findings),
         problem=problem,
         advice=advice,
     )
 
 
 async def poll_available_roles(reader: EventReader) -> None:
-    """Poll the running roles and the announced visits, and pass them to the reader, until the task is cancelled."""
+    """Poll the running roles, and pass them to the reader, until the task is cancelled."""
     camera, operations_store = reader.camera.name, ClusterOrderStore(reader.results.engine)
     grace_period = StartupGracePeriod()
     while True:
@@ -115,8 +112,6 @@ async def poll_available_roles(reader: EventReader) -> None:
             ):
                 supervisors = []
             reader.set_available_roles(available_roles(status, supervisors, n_starting=n_starting, findings=findings))
-            visits = await reader.query_redis(reader.job_queue.execute(get_announced, N_ANNOUNCED_VISITS))
-            reader.set_announced_visits(make_schedule(visits, queue_now_ms=status.now_ms, now=utc_now()))
         except StoreError:
             reader.set_available_roles(None)  # The page reports which backend is unavailable.
         await reader.read_people()  # This also notices what time alone has changed, which raises no event.

@@ -6,13 +6,10 @@ from datetime import datetime
 from typing import Any
 
 from payloads.verdict.verdict import Verdict
-from rapid.coordination.verdicts.currency import Arrival
 from rapid.definitions.exposure.models import is_on_sky
-from rapid.definitions.exposure.stored_metadata import StoredMetadata
-from rapid.definitions.exposure.times import as_utc
 from rapid.definitions.pipeline.store import is_calib_build_pipeline, main_pipeline
 from rapid.display.models import LiveDetectorStatus
-from rapid.stores.results.models import SETTLED, DetectorState, ExposureSummary
+from rapid.stores.results.models import SETTLED, ExposureSummary
 from rapid.stores.results.raw_changes import REVISION_KEY
 
 NO_PIPELINE = ""
@@ -35,8 +32,6 @@ class LiveBatch:
     """The provisional verdict from the first CCDs, shown until there is a summary."""
     n_provisional_ccds: int = 0
     """Number of CCDs that the provisional verdict is based on."""
-    judged_at: datetime | None = None
-    """When it first had a final verdict, UTC. A late CCD can make a later one provisional again."""
 
     def has_outlived(self, summary: ExposureSummary) -> bool:
         """Return whether it has a later summary, or has begun again for raws that have changed since this one."""
@@ -59,16 +54,6 @@ class LiveBatch:
     def is_sky(self) -> bool:
         """Whether the exposure is of the sky. Its header decides until there is a summary."""
         return is_on_sky(self.image_type, self.info) if self.summary is None else self.summary.is_sky
-
-    @property
-    def has_ended_without_verdict(self) -> bool:
-        """Whether no verdict is to be expected any more."""
-        if self.summary is not None and self.summary.n_finished:
-            return self.summary.verdict is None
-
-        states = {status.state for status in self.detector_statuses.values()}
-        has_failures = bool(states & {DetectorState.FAILED, DetectorState.QUARANTINED})
-        return has_failures and self.is_settled and DetectorState.FINISHED not in states
 
     @property
     def is_calib_build(self) -> bool:
@@ -97,19 +82,6 @@ class LiveExposure:
     def main_batch(self) -> LiveBatch:
         """The batch of the main pipeline, usually the quick look, whose metrics and verdict represent the exposure."""
         return self.batches[main_pipeline({name: _count_detectors(batch) for name, batch in self.batches.items()})]
-
-    @property
-    def arrival(self) -> Arrival:
-        """Its progress, from which the currency of the verdicts follows."""
-        batch = self.main_batch
-        return Arrival(
-            self.exposure_id,
-            as_utc(self.first_seen) if self.first_seen else None,
-            judged_at=as_utc(batch.judged_at) if batch.judged_at else None,
-            has_failed=batch.has_ended_without_verdict,
-            exposure_time_s=StoredMetadata(batch.info).exposure_time_s or 0.0,
-            is_sky=batch.is_sky,
-        )
 
 
 def _count_detectors(batch: LiveBatch) -> int:

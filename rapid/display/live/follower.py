@@ -19,6 +19,7 @@ from payloads.verdict.requirements import load_requirements
 from rapid.base.runtime.clock import utc_now
 from rapid.base.runtime.lru_cache import LruCache
 from rapid.base.runtime.outage import Outage
+from rapid.coordination.verdicts.situation import changes_situation
 from rapid.definitions.exposure.arrival_stamp import find_newest_exposure, get_clock_epoch
 from rapid.definitions.exposure.ids import exposure_id_to_day_obs, make_exposure_id
 from rapid.display.live.broadcast import ServerSentEvent
@@ -179,6 +180,7 @@ class EventFollower:
                 batch_state, at=ms_to_datetime(batch_state.posted_ms) - timedelta(milliseconds=clock_offset_ms)
             )
         await self._read_quarantined()
+        await self._reader.read_situation()
         await self._load_metrics()
         await self._reader.read_people()
         self._reader.last_event_id = newest_event_id
@@ -212,6 +214,7 @@ class EventFollower:
         """Show the night from the results store, so that the pages are not empty while Redis is down."""
         self._reader.set_night(await self._load_stored_night())
         if self._night.exposures:
+            await self._reader.read_situation()
             await self._load_metrics()
             await self._reader.read_people()
             # A page that was loaded while the night was still empty, and connects only now, must reload its data.
@@ -222,7 +225,8 @@ class EventFollower:
 
     async def _load_metrics(self) -> None:
         """Load the detector metrics that *Now* shows from the store, if the job queue no longer has them."""
-        for shown in filter(None, {self._night.newest, self._night.find_current(utc_now())}):
+        self._reader.renew_situation()
+        for shown in self._night.exposures.keys() & {self._night.newest, self._night.situation.newest.exposure_id}:
             if not all(status.metrics for status in self._night.view(shown).detectors if status.state == "finished"):
                 read = partial(self._results.results, shown, camera=self._camera.name, run=self._settings.run)
                 self._night.put_results(await self._reader.query_results(read))
@@ -257,6 +261,8 @@ class EventFollower:
                 changes.new_exposure_ids |= {exposure_id} - known_exposures
         for exposure_id in changes.detector_statuses.keys() & self._night.exposures.keys():
             await self._update_provisional_verdict(self._night.exposures[exposure_id].main_batch)
+        if changes.new_exposure_ids or changes.summarised_exposure_ids or any(map(changes_situation, events)):
+            await self._reader.read_situation()
         # Nothing is awaited from here on, so that the rows and the situation of the message belong together.
         for exposure_id in self._reader.renew_situation():
             changes.record(exposure_id, [])

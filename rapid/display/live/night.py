@@ -10,10 +10,7 @@ from datetime import UTC, datetime, timedelta
 from itertools import pairwise
 from typing import Any
 
-from rapid.alerts.rhythm import Beat
-from rapid.coordination.verdicts.currency import Arrival, choose_current_exposure, has_final_verdict
 from rapid.coordination.verdicts.decide import Situation
-from rapid.coordination.verdicts.last_image import make_beat
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.arrival_stamp import get_clock_epoch
 from rapid.definitions.exposure.detector_files import extract_file_name
@@ -108,7 +105,6 @@ class LiveNight:
         """The latest epoch of the camera's clock."""
         self.has_gone_back = False
         """Whether a clock that was set back has led to an earlier night, whose stored exposures are missing here."""
-        self._earlier_beats: tuple[tuple[int | None, int], list[Beat]] = (None, 0), []
         self._median_interval_s: float | None = None
         self._is_interval_cached = False
 
@@ -252,8 +248,6 @@ class LiveNight:
         event_time = at or summary.gathered_at
         live_exposure = self._register_update(summary.exposure, event_time, clock_epoch)
         batch = live_exposure.batch(summary.pipeline)
-        if batch.judged_at is None and has_final_verdict(summary):
-            batch.judged_at = event_time
         if batch.summary is not None and batch.summary.version == summary.version:
             added_products = summary.products.keys() - batch.summary.products.keys()
             is_judged_again = (summary.verdict, summary.metrics) != (batch.summary.verdict, batch.summary.metrics)
@@ -299,7 +293,7 @@ class LiveNight:
         if earlier.opinions is not situation.opinions:
             graded = earlier.opinions.keys() | situation.opinions.keys()
             changed |= {one for one in graded if earlier.opinions.get(one) != situation.opinions.get(one)}
-        if (earlier.newest, earlier.alerts) != (situation.newest, situation.alerts):
+        if (earlier.newest, earlier.alerts, earlier.focus) != (situation.newest, situation.alerts, situation.focus):
             changed |= {earlier.newest.exposure_id, situation.newest.exposure_id}
             changed |= set(earlier.newest.later_ids).symmetric_difference(situation.newest.later_ids)
 
@@ -321,15 +315,6 @@ class LiveNight:
         """Id of the newest exposure, or `None` in an empty night."""
         return next(iter(self._sort_exposures()), None)
 
-    def choose_current(self, now: datetime) -> list[Arrival]:
-        """Return the exposure whose verdict applies, followed by the later ones."""
-        arrivals = (self.exposures[exposure_id].arrival for exposure_id in self._sort_exposures())
-        return choose_current_exposure(arrivals, now=now)
-
-    def find_current(self, now: datetime) -> int | None:
-        """Return the id of the exposure whose verdict applies."""
-        return next((arrival.exposure_id for arrival in self.choose_current(now)), None)
-
     @property
     def median_interval_s(self) -> float | None:
         """Median time between the last exposures [s]; None if there are too few."""
@@ -344,21 +329,6 @@ class LiveNight:
             self._median_interval_s = intervals[len(intervals) // 2] if len(intervals) >= MIN_CADENCE_SAMPLES else None
             self._is_interval_cached = True
         return self._median_interval_s
-
-    @property
-    def earlier_beats(self) -> list[Beat]:
-        """The rhythm of the exposures before the newest one, oldest first."""
-        cache_key = self.newest, len(self.exposures)
-        if self._earlier_beats[0] != cache_key:  # Cached, because each message to the browsers needs it.
-            earlier = (self.exposures[exposure_id] for exposure_id in reversed(self.newest_first()[1:]))
-            batches = ((exposure.main_batch, exposure.first_seen) for exposure in earlier)
-            beats = [
-                make_beat(batch.info, arrived_at=first_seen, is_sky=batch.is_sky)
-                for batch, first_seen in batches
-                if first_seen is not None and batch.info
-            ]
-            self._earlier_beats = cache_key, beats
-        return self._earlier_beats[1]
 
     @property
     def headline(self) -> Headline:

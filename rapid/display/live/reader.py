@@ -11,12 +11,12 @@ from datetime import timedelta
 from functools import partial
 from typing import Any, TypeVar
 
-from rapid.alerts.rhythm import AnnouncedVisit
 from rapid.base.http.fair_queue import is_anonymous_request
 from rapid.base.runtime.clock import utc_now
-from rapid.coordination.verdicts.currency import judge_currency
 from rapid.coordination.verdicts.decide import Situation
-from rapid.coordination.verdicts.last_image import LastImage, describe_last_image
+from rapid.coordination.verdicts.last_image import LastImage
+from rapid.coordination.verdicts.reader import QueueNews, SituationAssembler, read_published_or_news
+from rapid.coordination.verdicts.situation import CameraSituation, wait_for_situation
 from rapid.definitions.camera.models import Camera
 from rapid.display.headline import AvailableRoles
 from rapid.display.live.backend_health import REDIS_BACKEND, RESULTS_BACKEND, BackendMonitor
@@ -30,7 +30,7 @@ from rapid.job_queue.client import AsyncJobQueue
 from rapid.job_queue.models import EventKind
 from rapid.judging.hindsight import Hindsight
 from rapid.stores.alerts.models import Alert
-from rapid.stores.alerts.night_state import NightState, NightStateStore
+from rapid.stores.alerts.night_state import NIGHT_STATE, NightState
 from rapid.stores.alerts.store import AlertStore
 from rapid.stores.nightlog.night import load_compact_exposure_summaries
 from rapid.stores.nightlog.opinions import Opinions, read_opinions
@@ -57,11 +57,10 @@ PEOPLE_TIMEOUT_S = 2.0
 
 @dataclass(frozen=True)
 class PeopleInput:
-    """What people have said: about the exposures of a night, in alerts, and about the state of the night."""
+    """What people have said: about the exposures of a night, and in alerts."""
 
     opinions: Opinions = field(default_factory=dict)
     alerts: Sequence[Alert] = ()
-    night_state: NightState = NightState.OBSERVING
 
 
 def _is_news(update: ExposureUpdate) -> bool:
@@ -104,7 +103,9 @@ class EventReader:
         self.backend_monitor = BackendMonitor(job_queue, results, broadcaster)
         self._anonymous_queries = asyncio.Semaphore(MAX_ANONYMOUS_QUERIES)
         self.is_night_loaded = False
-        self.announced_visits: Sequence[AnnouncedVisit] = ()
+        self._record = CameraSituation()
+        self._assembler = SituationAssembler(results, camera, settings.run)
+        self._reading_record, self._is_night_new = asyncio.Lock(), True
         self._people = PeopleInput()
         self._reading_people, self._n_readings = asyncio.Lock(), 0
 
@@ -131,21 +132,11 @@ class EventReader:
         return None if newest is None else self._describe_last_image(self.night.row(newest).current.headline.word)
 
     def _describe_last_image(self, grade_text: str) -> LastImage | None:
-        newest = self.night.newest
-        if newest is None:
+        last, current_id = self._record.last, self.night.situation.newest.exposure_id
+        if last is None:
             return None
-        live_exposure = self.night.exposures[newest]
-        return describe_last_image(
-            newest,
-            grade_text,
-            self.camera,
-            arrived_at=live_exposure.first_seen,
-            info=live_exposure.main_batch.info,
-            is_sky=live_exposure.main_batch.is_sky,
-            earlier=self.night.earlier_beats,
-            visits=self.announced_visits,
-            current_id=self.night.situation.newest.exposure_id,
-        )
+        current_id = current_id if current_id in self.night.exposures else last.exposure_id
+        return last.model_copy(update={"word": grade_text, "current_id": current_id})
 
     async def query_results(self, query: Callable[[], T]) -> T:
         """Run a blocking query of the results store in a thread.
@@ -172,6 +163,8 @@ class EventReader:
             await self.query_redis(self.job_queue.publish(event, data=data))
         except StoreError:
             self.broadcaster.publish(ServerSentEvent.make(kind, data))
+        if data.get("what") == NIGHT_STATE:
+            await self.show_situation()
 
     async def query_redis(self, operation: Awaitable[T]) -> T:
         """Await a Redis operation and record whether Redis is available; raises `StoreError` if it is not."""
@@ -219,32 +212,70 @@ class EventReader:
         return PeopleInput(
             read_opinions(self.results, camera, day_obs) if day_obs else {},
             AlertStore(engine).list_with_orders(camera, now=utc_now()),
-            NightStateStore(engine).current(camera).state,
         )
 
     @property
     def night_state(self) -> NightState:
         """Whether the night is observing, paused or ended."""
-        return self._people.night_state
+        return self._record.night_state
 
-    @property
-    def stoppage(self) -> str | None:
-        """Why no new verdict can come; empty if one can, and None if that is not known."""
-        if roles := self.night.available_roles:
-            return roles.stoppage
-        return None if any(not backend.is_up for backend in self.backend_health) else ""
+    async def read_situation(self) -> None:
+        """Read the situation that the head has published. This raises no error, and sends nothing to the browsers."""
+        async with self._reading_record:
+            try:
+                found = await self.query_redis(
+                    self.job_queue.connection.run(read_published_or_news(self.job_queue, self.settings.run))
+                )
+            except StoreError:
+                found = QueueNews(stoppage=None)
+            record = self._record.model_copy(update={"stoppage": found.stoppage})
+            if isinstance(found, CameraSituation):
+                record = found
+            else:
+                with contextlib.suppress(StoreError):
+                    record = await self.query_results(partial(self._assembler.complete, found))
+            if not self._is_night_new and self._awaits_event(record):
+                record = record.model_copy(update={"arrivals": self._record.arrivals, "last": self._record.last})
+            self._record, self._is_night_new = record, False
+
+    def _awaits_event(self, record: CameraSituation) -> bool:
+        """Return whether a record names a summary whose event is still on its way. It is read again after that event."""
+        if not record.arrivals or not (judged := record.arrivals[-1]).judged_at:
+            return False
+        exposure = self.night.exposures.get(judged.exposure_id)
+        batches = exposure.batches.values() if exposure else ()
+        return not any(batch.summary and batch.summary.version >= judged.version for batch in batches)
+
+    async def show_situation(self) -> None:
+        """Read the situation, and tell the browsers what has changed."""
+        before = self._record.last
+        await self.read_situation()
+        after, changed = self._record.last, self.renew_situation()
+        if changed:
+            self.publish_rows(changed)
+        elif before and after and abs(after.late_at - before.late_at) > timedelta(seconds=1):
+            self.publish_updates([])
+
+    async def follow_situation(self) -> None:
+        """Show each record that the head publishes, and notice one that expires, until the task is cancelled."""
+        entry_id, timeout_s = "0-0", self.settings.heartbeat_s / 2
+        while True:
+            try:
+                waiting = wait_for_situation(self.job_queue.prefix, entry_id, timeout_s=timeout_s)
+                entry_id = await self.query_redis(self.job_queue.connection.run(waiting))
+            except StoreError:
+                await asyncio.sleep(timeout_s)
+            if self.last_event_id != EVENT_ID_NOT_LOADED:
+                await self.show_situation()
 
     def renew_situation(self) -> set[int]:
         """Bring the night's situation up to the present; return the exposures whose rows must be sent again."""
-        night, people, now = self.night, self._people, utc_now()
-        newest = judge_currency(
-            night.choose_current(now),
-            self._describe_last_image(""),
-            stoppage=self.stoppage,
-            night_state=people.night_state,
-            now=now,
+        people, record = self._people, self._record
+        if not self.backend_monitor.are_up and self.night.available_roles is None:
+            record = record.model_copy(update={"stoppage": None})
+        return self.night.put_situation(
+            Situation(people.opinions, people.alerts, record.judge(utc_now()), record.focus)
         )
-        return night.put_situation(Situation(people.opinions, people.alerts, newest))
 
     def publish_rows(self, exposure_ids: Collection[int]) -> None:
         """Send the browsers the rows of some exposures, if there are any."""
@@ -261,6 +292,7 @@ class EventReader:
         """Replace the current night."""
         night.available_roles, night.hindsight = self.night.available_roles, self.night.hindsight
         self.night = night
+        self._is_night_new = True
         self.renew_situation()
 
     def publish_updates(self, updates: list[ExposureUpdate], *, event_id: str = "") -> None:
@@ -289,12 +321,3 @@ class EventReader:
         self.night.available_roles = available_roles
         changed = self.renew_situation().union(filter(None, [self.night.newest]))
         self.publish_updates([ExposureUpdate(row=self.night.row(one), cells=[]) for one in sorted(changed)])
-
-    def set_announced_visits(self, visits: Sequence[AnnouncedVisit]) -> None:
-        """Record the announced visits, and tell the browsers if that changes when the next image is overdue."""
-        if not visits and not self.announced_visits:
-            return
-        before, self.announced_visits = self.last_image, visits
-        after = self.last_image
-        if before and after and abs(after.late_at - before.late_at) > timedelta(seconds=1):
-            self.publish_updates([])

@@ -13,7 +13,7 @@ from payloads.verdict.estimators import MAX_GOOD_FWHM_RATIO
 from payloads.verdict.grades import LimitedQuantity
 from payloads.verdict.models import CauseKind
 from payloads.verdict.verdict import Check, UnmeasuredCode, Verdict
-from rapid.coordination.verdicts.best_focus import is_in_labelled_sweep
+from rapid.coordination.verdicts.actions import is_in_labelled_sweep
 from rapid.coordination.verdicts.decide import Situation, make_current_verdict
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.expected_detectors import describe_measured_rows
@@ -97,16 +97,22 @@ def make_row(
         names_not_read_out, ((detector.name, detector.state, detector.reason) for detector in missing_detectors)
     )
     judged = summary if summary is not None and (summary.n_finished or not summary.n_expected) else None
-    if summary is not None and judged is not None:
-        headline = make_verdict_headline(_drop_needless_notes(summary), missing_notes)
-        if stored and stored.verdict and summary.verdict and stored.verdict.judgement is not summary.verdict.judgement:
+    verdict = _drop_needless_notes(judged) if judged else None
+
+    def word_judged(verdict: Verdict | None, judged: ExposureSummary) -> Headline:
+        headline = make_verdict_headline(verdict, missing_notes)
+        if stored and stored.verdict and verdict and stored.verdict.judgement is not verdict.judgement:
             note = f"This is the grade with hindsight. At the time, it was {stored.verdict.judgement.word}."
             headline = headline.model_copy(update={"also": [*headline.also, note]})
-        if summary.kept_note:
-            headline = _mark_as_kept(headline, summary.kept_note)
-        if is_in_labelled_sweep(summary):
+        if judged.kept_note:
+            headline = _mark_as_kept(headline, judged.kept_note)
+        if is_in_labelled_sweep(judged):
             size_unit = "″" if camera is None or camera.has_pixel_scale else " px"
-            headline = make_sweep_headline(headline, summary.metrics, summary.info, size_unit=size_unit)
+            headline = make_sweep_headline(headline, judged.metrics, judged.info, size_unit=size_unit)
+        return headline
+
+    if judged is not None:
+        headline = word_judged(verdict, judged)
     else:
         has_ended = state in {ExposureState.FAILED, ExposureState.COMPLETE}
         headline = make_progress_headline(
@@ -148,7 +154,9 @@ def make_row(
         focus_z_mm=as_finite_float(header_values.get("focus_z_mm")),
         headline=headline,
         current=show_verdict(
-            make_current_verdict(live_exposure.exposure_id, judged, situation or Situation()), headline
+            make_current_verdict(live_exposure.exposure_id, judged, situation or Situation()),
+            verdict,
+            lambda kept: headline if judged is None or kept is verdict else word_judged(kept, judged),
         ),
         checks=_collect_checked_values(summary),
         state=state,

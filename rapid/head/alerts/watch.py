@@ -27,6 +27,7 @@ from rapid.coordination.next_visit.store import get_announced
 from rapid.coordination.requests.errors import QueueFullError
 from rapid.coordination.requests.models import PROMPT, SERIES_CONFIG_KEY, RequestSpec
 from rapid.coordination.requests.store import AsyncRequestQueue
+from rapid.coordination.verdicts.actions import FocusPrediction, has_focuser, make_alert_exposure
 from rapid.definitions.exposure.detector_files import extract_file_name
 from rapid.definitions.exposure.times import as_utc
 from rapid.definitions.telemetry import SeriesName
@@ -153,7 +154,8 @@ class AlertService(LeaderService):
         now, rules = utc_now(), self._settings.rules
         since = now - max(RESEND_WINDOW, timedelta(seconds=max((rule.cooldown_s for rule in rules), default=0.0)))
         alerts = await asyncio.to_thread(self._alert_store.latest, self._camera.name, since=since)
-        history = await asyncio.to_thread(self._read_history)
+        prediction = (await self._context.situation.publish()).focus if has_focuser(self._camera) else None
+        history = await asyncio.to_thread(self._read_history, prediction)
         self._monitor = AlertMonitor(self._camera, rules, now=now, alerts=alerts, history=history)
         self._skipped_files = await asyncio.to_thread(self._recall_skipped_files, history)
         self._stored_conditions = None
@@ -169,10 +171,11 @@ class AlertService(LeaderService):
 
     # Exposures
 
-    def _read_history(self) -> list[AlertExposure]:
+    def _read_history(self, prediction: FocusPrediction | None) -> list[AlertExposure]:
         # The newest exposures need not have the highest ids, because sequence numbers can restart.
-        last_gathered = map(
-            AlertExposure.from_summary, self._results.last_gathered(self._camera.name, limit=N_RECENT_SUMMARIES)
+        last_gathered = (
+            make_alert_exposure(summary, prediction)
+            for summary in self._results.last_gathered(self._camera.name, limit=N_RECENT_SUMMARIES)
         )
         return [
             self._mark_if_archival(exposure)
@@ -204,8 +207,7 @@ class AlertService(LeaderService):
                 await self._read_night_state()
                 await self._evaluate()
             if any(event.kind in {EventKind.LOG_CHANGED, EventKind.EXCLUSION_CHANGED} for event in events):
-                await self._read_revisions()
-                await self._evaluate()
+                await self._follow_revisions()
             for key in await self._read_events(events):
                 summary = await asyncio.to_thread(
                     self._results.latest_summary, self._camera.name, key.exposure_id, pipeline=key.pipeline
@@ -213,17 +215,23 @@ class AlertService(LeaderService):
                 if summary is not None:
                     await self._add_summary(summary)
 
-    async def _read_revisions(self) -> None:
+    async def _follow_revisions(self) -> None:
+        await self._evaluate(is_revision=await self._read_revisions())
+
+    async def _read_revisions(self) -> bool:
+        """Give the rules the current verdicts, and return whether any has changed."""
         async with self._revision_lock:
             revisions = await asyncio.to_thread(self._revision_reader.read, self._monitor.recent.tonight)
-            if revisions != self._monitor.revisions:
+            if has_changed := revisions != self._monitor.revisions:
                 self._monitor.revisions = revisions
                 self._monitor.update_readings()
+            return has_changed
 
     async def _add_summary(self, summary: ExposureSummary) -> None:
         if self._arrivals.is_foreign(summary.exposure) and has_no_results(summary):
             return
-        exposure = self._mark_if_archival(AlertExposure.from_summary(summary))
+        prediction = (await self._context.situation.publish()).focus if has_focuser(self._camera) else None
+        exposure = self._mark_if_archival(make_alert_exposure(summary, prediction))
         self._monitor.add_exposure(exposure, now=utc_now())
         await self._evaluate()
         await self._resume_night_if_observing()
@@ -369,8 +377,7 @@ class AlertService(LeaderService):
                 await self._read_night_state()  # in case its event was lost
                 await self._measure_arrivals(now, queue_now_ms=work.status.now_ms, started_ms=started_ms)
                 await self._measure_sources(now)
-            await self._read_revisions()  # The grades under a new limit follow its event.
-            await self._evaluate()
+            await self._follow_revisions()  # The grades under a new limit follow its event.
             await asyncio.sleep(self._settings.measure_interval_s)
 
     def _measure_work(self, health: HealthReading, n_workers: int, now: datetime) -> bool:
@@ -449,11 +456,12 @@ class AlertService(LeaderService):
 
     # Alerts
 
-    async def _evaluate(self, *, only_urgent: bool = False) -> None:
+    async def _evaluate(self, *, only_urgent: bool = False, is_revision: bool = False) -> None:
         """Evaluate the rules, then store and publish the alerts that changed.
 
         With ``only_urgent``, nothing is stored unless an alert opened, closed, or changed its severity or provisional
-        state. This is for Kafka values, which may arrive at a high rate.
+        state. This is for Kafka values, which may arrive at a high rate. With ``is_revision``, the receivers hear of
+        new texts of the alerts on exposures.
         """
         async with self._store_lock:
             now = utc_now()
@@ -468,6 +476,7 @@ class AlertService(LeaderService):
                 now=now,
                 day_obs=self._monitor.recent.day_obs(now),
                 resolutions=dict(self._monitor.engine.resolutions),
+                is_revision=is_revision,
             )
             self._stored_conditions, self._severities = conditions, new_severities
             for alert in changed:

@@ -7,7 +7,7 @@ from rapid.coordination.requests.answers import RequestAnswer
 from rapid.coordination.requests.message import read_range
 from rapid.coordination.requests.models import RequestState
 from rapid.coordination.verdicts.decide import make_current_verdict, make_exposure_verdict
-from rapid.coordination.verdicts.reader import read_queue_news, read_situation
+from rapid.coordination.verdicts.reader import read_situation
 from rapid.head.requests.request_handler import RequestHandler
 from rapid.job_queue.models import PROMPT
 from rapid.stores.nightlog.night import select_main_pipeline_summaries
@@ -33,9 +33,8 @@ class VerdictRequestHandler(RequestHandler):
         await self.end(RequestState.DONE, None)
 
     async def _make_current(self, summary: ExposureSummary) -> CurrentVerdict:
-        job_queue, results = self._context.job_queue, self._context.results
-        news = await job_queue.connection.run(read_queue_news(job_queue))
-        situation = await asyncio.to_thread(read_situation, results, summary.camera, summary.day_obs, news)
+        results, record = self._context.results, await self._context.situation.publish()
+        situation = await asyncio.to_thread(read_situation, results, summary.camera, summary.day_obs, record)
         return make_current_verdict(summary.exposure, summary, situation)
 
     def _find_ids(self, name: str) -> tuple[int, ...]:

@@ -12,6 +12,7 @@ from rapid.errors import BadRequestError
 from rapid.head.batch_tracker import BatchTracker
 from rapid.head.requests.analysis_messages import AnalysisSettings
 from rapid.head.requests.known_exposures import ExposureFinder
+from rapid.head.situation import SituationPublisher
 from rapid.job_queue.client import AsyncJobQueue
 from rapid.stores.results.store import ResultsStore
 
@@ -42,6 +43,7 @@ class RequestContext:
     finder: ExposureFinder
     batches: BatchTracker
     fencing_token: int
+    situation: SituationPublisher
     leader_since_ms: int = 0
     thresholds: Path | None = None
     requirements: Path | None = None

@@ -62,6 +62,7 @@ class RequestServer(LeaderService):
             ExposureFinder(context.camera, context.results, context.exposures),
             context.batches,
             context.fencing_token,
+            context.situation,
             thresholds=context.settings.thresholds,
             requirements=context.settings.requirements,
             listing=context.settings.listing,

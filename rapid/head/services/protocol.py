@@ -24,6 +24,7 @@ from rapid.head.batch_tracker import BatchTracker
 from rapid.head.exposures import RecentExposures
 from rapid.head.requests.analysis_messages import AnalysisSettings
 from rapid.head.requests.open_requests import OpenRequests
+from rapid.head.situation import SituationPublisher
 from rapid.job_queue.client import AsyncJobQueue
 from rapid.stores.results.store import ResultsStore
 
@@ -115,6 +116,11 @@ class LeaderContext:
     def batches(self) -> BatchTracker:
         """The object that enqueues and tracks batches with this term's fencing token."""
         return BatchTracker(self.camera, self.job_queue, self.results, self.fencing_token)
+
+    @cached_property
+    def situation(self) -> SituationPublisher:
+        """The writer of the camera's situation."""
+        return SituationPublisher(self.camera, self.job_queue, self.results)
 
     @cached_property
     def open_requests(self) -> OpenRequests:

@@ -14,6 +14,7 @@ from rapid.head.services.gaia_fields import GaiaPrefetcher
 from rapid.head.services.notifications import ForwardedNotifications
 from rapid.head.services.protocol import LeaderService
 from rapid.head.services.scheduled_analyses import ScheduledAnalyses
+from rapid.head.services.situation import SituationService
 from rapid.head.services.waiting_nights import WaitingNightsService
 from rapid.head.services.worker_judge import WorkerJudge
 
@@ -21,6 +22,7 @@ SERVICES: tuple[type[LeaderService], ...] = (
     ControlBackupService,  # first, so that the operators' settings are restored before the other services start
     RequestServer,
     QueueTimers,
+    SituationService,
     WorkerJudge,
     AlertService,
     WaitingNightsService,

@@ -23,7 +23,7 @@ from rapid.definitions.exposure.names import has_real_seq_num, short_name_exposu
 from rapid.definitions.exposure.times import as_utc
 from rapid.definitions.metrics import describe
 from rapid.errors import RapidError
-from rapid.publish.alerts.decide import Notification, is_silenced, read_severity
+from rapid.publish.alerts.decide import Notification, is_provisional, is_silenced, read_severity
 from rapid.stores.alerts.models import Alert, Resolution
 from rapid.stores.nightlog.night import select_main_pipeline_summaries
 from rapid.stores.products.store import ProductsStore
@@ -90,7 +90,8 @@ class AlertMessageComposer:
         verdict = summary.verdict if summary and condition.quantity == "verdict" else None
         cause, action = condition.split_text()
         title = _make_title(verdict.reason if verdict and verdict.reason and summary and summary.is_sky else cause)
-        sentence, state_text = condition.text, f"{condition.severity}{', final verdict' * (status is Status.UPDATE)}"
+        update = ", final verdict" if is_provisional(sent) else ", revised"
+        sentence, state_text = condition.text, f"{condition.severity}{update * (status is Status.UPDATE)}"
         if not status.is_firing:
             may_persist = alert.resolution in {Resolution.EXPIRED, Resolution.NOT_OBSERVING}
             state_text = ("closed" if may_persist else "resolved") if status is Status.RESOLVE else status.participle

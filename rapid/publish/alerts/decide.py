@@ -2,7 +2,8 @@
 
 The last notification that a receiver was sent is recorded as a *state*: the severity, with the suffix
 `PROVISIONAL_SUFFIX` or the prefix `ACKNOWLEDGED_PREFIX`, or with `SILENCE_SEPARATOR` and the number of a silence, or else
-`RESOLVED_STATE`. These strings are stored, so a change needs a migration.
+`RESOLVED_STATE`. Once an alert is revised, `REVISION_SEPARATOR` and the number of revisions follow, except in a silence
+and at the end. These strings are stored, so a change needs a migration.
 """
 
 from datetime import datetime, timedelta
@@ -13,7 +14,10 @@ from rapid.alerts.receivers import Receiver
 from rapid.stores.alerts.models import Alert, Resolution, Severity
 
 RESOLVED_STATE, ACKNOWLEDGED_PREFIX, PROVISIONAL_SUFFIX = "over", "seen ", "?"
-SILENCE_SEPARATOR = "~"
+SILENCE_SEPARATOR, REVISION_SEPARATOR = "~", "*"
+
+REVISION_NUMBERS = 100
+"""A state has the number of revisions modulo this."""
 
 SILENCE_NUMBERS = 10**7
 """A state has the number of a silence modulo this, so that it fits into the 16 characters of its column."""
@@ -33,7 +37,12 @@ class Notification(NamedTuple):
 
 def read_severity(state: str | None) -> Severity | None:
     """Return the severity that a receiver was last notified of; None if it was not notified, or the alert was resolved."""
-    name = (state or "").removeprefix(ACKNOWLEDGED_PREFIX).removesuffix(PROVISIONAL_SUFFIX)
+    name = (
+        (state or "")
+        .partition(REVISION_SEPARATOR)[0]
+        .removeprefix(ACKNOWLEDGED_PREFIX)
+        .removesuffix(PROVISIONAL_SUFFIX)
+    )
     return Severity.__members__.get(name.partition(SILENCE_SEPARATOR)[0].upper())
 
 
@@ -44,6 +53,26 @@ def is_silenced(state: str | None) -> bool:
 
 def find_due(alert: Alert, last_sent_state: str | None, receiver: Receiver, *, now: datetime) -> list[Notification]:
     """Return the notifications that are due, in order. ``last_sent_state`` is None if nothing was sent yet."""
+    state, _, sent_revision = (last_sent_state or "").partition(REVISION_SEPARATOR)
+    due = _find_changes_of_state(alert, state or None, receiver, now=now)
+    if not alert.n_revisions or not alert.is_open or alert.silence:
+        return due
+
+    revision = str(alert.n_revisions % REVISION_NUMBERS)
+    is_misinformed = read_severity(state) and sent_revision != revision and not is_silenced(state)
+    if is_misinformed and receiver.can_update and not any(notification.status.is_firing for notification in due):
+        due.insert(0, Notification(Status.UPDATE, state))
+    return [notification._replace(state=f"{notification.state}{REVISION_SEPARATOR}{revision}") for notification in due]
+
+
+def is_provisional(state: str | None) -> bool:
+    """Return whether the last thing that a receiver was told rests on a provisional verdict."""
+    return PROVISIONAL_SUFFIX in (state or "")
+
+
+def _find_changes_of_state(
+    alert: Alert, last_sent_state: str | None, receiver: Receiver, *, now: datetime
+) -> list[Notification]:
     condition, notified_severity = alert.problem, read_severity(last_sent_state)
     if notified_severity and alert.is_open and receiver.follows_silences:
         if alert.silence:

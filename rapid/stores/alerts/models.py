@@ -3,6 +3,7 @@
 from collections.abc import Sequence
 from datetime import datetime
 from enum import StrEnum
+from operator import not_
 from typing import Any
 
 from pydantic import ConfigDict, Field
@@ -206,6 +207,9 @@ class Alert(FrozenModel):
     reopened_at: datetime | None = Field(default=None, description="UTC; when it fired again in the same episode.")
     raised_at: datetime | None = Field(default=None, description="UTC; when its severity last rose.")
     first_key: str = Field(default="", description="Its key before the final verdict named the cause, if it differs.")
+    n_revisions: int = Field(
+        default=0, exclude_if=not_, description="How often an override, an exclusion or a limit has reworded it."
+    )
     silence: Silence | None = Field(default=None, description="The silence that suppresses it; looked up on reading.")
 
     @property

@@ -60,8 +60,12 @@ class AlertStore(SqlStore):
         now: datetime,
         day_obs: int | None = None,
         resolutions: Mapping[str, Resolution] | None = None,
+        is_revision: bool = False,
     ) -> list[Alert]:
-        """Start, change and resolve alerts so that those of the present problems fire; return the changed ones."""
+        """Start, change and resolve alerts so that those of the present problems fire; return the changed ones.
+
+        ``is_revision`` says that an observer or a limit has changed verdicts, so that a new text is a correction.
+        """
         problems_by_key = {problem.key: problem for problem in problems}
         changed = []
         with self._begin("cannot write alerts") as connection:
@@ -71,6 +75,8 @@ class AlertStore(SqlStore):
             for stored in firing:
                 if problem := problem_by_alert_id[stored.id] or pop_final_problem(stored.problem, problems_by_key):
                     alert = stored.continued(problem, now=now)
+                    if is_revision and problem.exposure_id and problem.text != stored.problem.text:
+                        alert = alert.model_copy(update={"n_revisions": stored.n_revisions + 1})
                 else:
                     resolution = (resolutions or {}).get(stored.problem.key)
                     alert = stored.model_copy(update={"resolved_at": now, "resolution": resolution}).as_history()

@@ -5,6 +5,7 @@ Three reports use them: the HTML report (`rapid.reports.report`), the numbers fo
 """
 
 from collections.abc import Iterable, Mapping, Sequence
+from datetime import datetime
 from functools import lru_cache
 from itertools import pairwise
 
@@ -18,6 +19,7 @@ from rapid.definitions.pipeline.store import main_pipeline
 from rapid.stores.nightlog.models import LogEntry
 from rapid.stores.nightlog.opinions import Opinions, decide_grades, read_opinions
 from rapid.stores.results.models import DetectorState, DetectorStatus, ExposureSummary
+from rapid.stores.results.newest import select_newest_summaries
 from rapid.stores.results.night import iter_summaries
 from rapid.stores.results.store import ResultsStore
 
@@ -66,6 +68,16 @@ def name_entries(results: ResultsStore, entries: Sequence[LogEntry]) -> list[Log
                 "previous_exposure_id": previous_ids.get(entry.exposure_id),
             }
     return [entry.model_copy(update=updates[entry.exposure_id]) for entry in entries]
+
+
+def select_last_exposures(summaries: Sequence[ExposureSummary], *, now: datetime) -> list[ExposureSummary]:
+    """Return the main summary of the exposure that was taken last, and those of the earlier ones of its night."""
+    if not summaries:
+        return []
+    last = select_newest_summaries(summaries, now=now)[0]
+    place = chronological_key(last.exposure)
+    of_night = (one for one in summaries if one.day_obs == last.day_obs and chronological_key(one.exposure) <= place)
+    return select_main_pipeline_summaries(of_night)[::-1]
 
 
 def select_main_pipeline_summaries(summaries: Iterable[ExposureSummary]) -> list[ExposureSummary]:

@@ -88,6 +88,8 @@ class FocusStore(SqlStore):
         super().__init__(results.engine)
         self._results, self._camera, self._run = results, camera, run
         self._earlier_nights: dict[tuple[int, int, frozenset[int]], NightFocus] = {}
+        self._parsed: Sequence[object] = ()
+        """The features that were read last. While they are in use, their documents are not parsed again."""
         self._surfaces: LruCache[tuple[tuple[int, str, int], ...], FocusSurface | None] = LruCache(N_KEPT_SURFACES)
         self.unit = FocuserUnit(camera.headers.focus.unit_name) if camera.headers.focus else FocuserUnit()
 
@@ -95,7 +97,7 @@ class FocusStore(SqlStore):
         """Return the focus of a night, without the exposures that observers have taken out of the baselines."""
         store = FeatureStore(self.engine)
         ignored = store.observer_input(self._camera.name).ignored
-        records = store.night(self._camera.name, day_obs, run=self._run)
+        records = self._parsed = store.night(self._camera.name, day_obs, run=self._run)
         if ends := [record.position for record in records if record.exposure_id == last_exposure]:
             records = [record for record in records if record.position <= ends[0]]
         # The newest exposure says where the focuser is, whatever an observer thinks of it.

@@ -261,6 +261,14 @@ class ResultsStore(DetectorResultStore, FailureStore, CalibRegistry):
         )
         return [read_summary(row) for row in self._fetch(_OF_ANY_VERSION.where(columns.id.in_(last)))]
 
+    def list_latest_rows(self, camera: str, *, run: str, limit: int) -> set[tuple[int, str, int, object]]:
+        """Return exposure, pipeline, version and time of the summaries with the highest ids, and of those stored last."""
+        statement = sa.select(_SUMMARY.exposure, _SUMMARY.pipeline, _SUMMARY.version, _SUMMARY.gathered_at)
+        statement = statement.filter_by(camera=camera, run=run).where(_SUMMARY.newest).limit(limit)
+        highest = statement.where(*self._visible_summaries).order_by(_SUMMARY.exposure.desc())
+        last = statement.where(_IS_MEASURED).order_by(_SUMMARY.id.desc())
+        return {tuple(row) for query in (highest, last) for row in self._fetch(query)}
+
     def summary_versions(self, camera: str, exposure: int) -> list[ExposureSummary]:
         """Return every version of every summary of an exposure, newest version first."""
         columns = schema.exposure_summary.c

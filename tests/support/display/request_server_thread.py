@@ -3,7 +3,10 @@
 import asyncio
 import threading
 
+from rapid.base.runtime.tasks import run_until_first_ends
 from rapid.coordination.campaign.plan import Listing
+from rapid.head.alerts.settings import AlertSettings
+from rapid.head.alerts.watch import AlertService
 from rapid.head.requests.request_server import RequestServer
 from rapid.head.services.protocol import LeaderContext, ServiceSettings
 from rapid.job_queue.client import AsyncJobQueue
@@ -14,9 +17,9 @@ from tests.support.waiting import TIMEOUT_S
 class RequestServerThread:
     """A context manager that runs the head's request server in its own thread."""
 
-    def __init__(self, stage: Stage, *, listing: Listing | None = None) -> None:
+    def __init__(self, stage: Stage, *, listing: Listing | None = None, with_alerts: bool = False) -> None:
         self._stage = stage
-        self._listing = listing
+        self._listing, self._with_alerts = listing, with_alerts
         self._ready = threading.Event()
         self._error: BaseException | None = None
         self._loop: asyncio.AbstractEventLoop | None = None
@@ -30,15 +33,14 @@ class RequestServerThread:
             try:
                 await job_queue.load_lua_functions()
                 token, _ = await job_queue.acquire_leadership(HEAD, ttl_ms=600_000)
-                settings = ServiceSettings(listing=self._listing)
-                server = RequestServer(
-                    LeaderContext(
-                        self._stage.camera, job_queue, self._stage.results, fencing_token=token, settings=settings
-                    )
+                settings = ServiceSettings(listing=self._listing, alerts=AlertSettings(max_exposure_age_s=None))
+                context = LeaderContext(
+                    self._stage.camera, job_queue, self._stage.results, fencing_token=token, settings=settings
                 )
+                server = RequestServer(context)
                 await server.prepare()
                 self._ready.set()
-                await server.run()
+                await run_until_first_ends(server.run(), *([AlertService(context).run()] if self._with_alerts else []))
             finally:
                 await job_queue.close()
 
@@ -55,6 +57,7 @@ class RequestServerThread:
         self._thread.start()
         assert self._ready.wait(TIMEOUT_S)
         assert self._error is None, self._error
+        self._stage.publish_situation(self._stage.camera)
         return self
 
     def __exit__(self, *_: object) -> None:

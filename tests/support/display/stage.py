@@ -4,7 +4,7 @@ import asyncio
 import io
 import threading
 from collections.abc import Callable, Iterator, Mapping
-from contextlib import closing, contextmanager
+from contextlib import ExitStack, closing, contextmanager, suppress
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
 from statistics import median, pstdev
@@ -12,12 +12,16 @@ from statistics import median, pstdev
 import httpx
 from PIL import Image
 
+from rapid.base.runtime.outage import Outage
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.camera.store import load_camera
 from rapid.display.app import serve
 from rapid.display.settings import DisplaySettings
+from rapid.errors import StoreError
 from rapid.gather.role import make_event_data
-from rapid.job_queue.client import JobQueue
+from rapid.head.services.protocol import LeaderContext
+from rapid.head.services.situation import SituationService
+from rapid.job_queue.client import AsyncJobQueue, JobQueue
 from rapid.job_queue.models import BatchKey, BatchSpec, GatherJob, WorkerSpec
 from rapid.job_queue.redis_operation import stream_position
 from rapid.stores.products.naming import summary_key
@@ -65,6 +69,7 @@ class Stage:
         self.job_queue = JobQueue(redis_url, camera.name)
         self.results = open_results(self.settings.results_url)
         self.products = open_products(self.settings.products_url)
+        self._threads, self._published = ExitStack(), set()
 
     @property
     def now(self) -> datetime:
@@ -73,14 +78,22 @@ class Stage:
 
     def close(self) -> None:
         """Close the job queue and the results store."""
+        self._threads.close()
         self.job_queue.close()
         self.results.close()
 
     def pretend_to_run(self, camera: str = "") -> None:
-        """Register a head and a worker that do nothing. Without them, no verdict counts as current."""
+        """Register an idle worker, and a head that only publishes the situation. Without them, no verdict counts as current."""
         with closing(JobQueue(self.settings.redis_url, camera or self.camera.name, lease_ms=DAY_MS)) as job_queue:
             job_queue.acquire_leadership(HEAD, ttl_ms=DAY_MS)
             job_queue.claim(IDLE)
+        self.publish_situation(load_camera(camera) if camera else self.camera)
+
+    def publish_situation(self, camera: Camera) -> None:
+        """Publish the situation of a camera from now on. It counts while a head leads."""
+        if camera.name not in self._published:
+            self._published.add(camera.name)
+            self._threads.enter_context(publish_situation(self, camera))
 
     def info(self, seq_num: int, image_type: str = "science") -> dict[str, object]:
         """Return the metadata that the head would read from a header."""
@@ -251,6 +264,40 @@ class Stage:
             )
             self.results.put_summary(summaries[-1])
         return summaries
+
+
+@contextmanager
+def publish_situation(stage: Stage, camera: Camera) -> Iterator[None]:
+    """Run the head's service that publishes a camera's situation, in a thread. Wait for its first record."""
+    started, running = threading.Event(), []
+
+    async def main() -> None:
+        running.extend([asyncio.get_running_loop(), asyncio.current_task()])
+        async with AsyncJobQueue(stage.settings.redis_url, camera.name) as job_queue:
+            context = LeaderContext(camera, job_queue, stage.results)
+            await context.situation.publish()
+            started.set()
+            outage = Outage("the situation cannot be published")
+            while True:
+                try:
+                    await SituationService(context).run()
+                except StoreError as error:
+                    await outage.back_off(error)
+
+    def run() -> None:
+        with suppress(asyncio.CancelledError):
+            asyncio.run(main())
+
+    thread = threading.Thread(target=run, name="situation", daemon=True)
+    thread.start()
+    assert started.wait(TIMEOUT_S), "no situation is published"
+    try:
+        yield
+    finally:
+        loop, task = running
+        loop.call_soon_threadsafe(task.cancel)
+        thread.join(TIMEOUT_S)
+        assert not thread.is_alive(), "the situation is still published"
 
 
 @contextmanager

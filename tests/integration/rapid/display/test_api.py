@@ -14,7 +14,7 @@ from rapid.display.live.reader import EVENT_ID_EMPTY_STREAM
 from rapid.errors import ConfigurationError
 from rapid.stores.results.models import QuarantineRecord
 from tests.support.display.api import listen
-from tests.support.display.stage import DAY_OBS, serve_display
+from tests.support.display.stage import DAY_OBS, serve_display, wait_until_caught_up
 from tests.support.waiting import TIMEOUT_S, wait_until
 
 EXPOSURE = DAY_OBS * 100_000 + 1
@@ -274,6 +274,7 @@ def test_prometheus_metrics_report_viewers_and_source_availability(url):
 def test_urls_accept_days_and_detectors_in_every_spelling(stage, url):
     stage.post(1)
     stage.finish([4])
+    wait_until_caught_up(url, stage)
     numbers = get(url, f"/api/exposures/{EXPOSURE}/detectors/4").json()
     assert numbers["detector"] == 4
     for spelling in ("004", "R22_S11", "r22s11"):

@@ -21,6 +21,9 @@ from payloads.verdict.verdict import Verdict
 from rapid.client import RapidClient
 from rapid.client.errors import NoAnswerError
 from rapid.client.tables import RapidData
+from rapid.coordination.next_visit.models import NextVisit
+from rapid.coordination.next_visit.store import announce
+from rapid.definitions.exposure.arrival_stamp import ArrivalStamp
 from rapid.job_queue.models import BatchKey, EventKind, WorkerSpec
 from rapid.judging.verdicts import judge_summary
 from tests.support.alerts.orders import make_defocus
@@ -30,10 +33,11 @@ from tests.support.features import make_features
 from tests.support.fork_server import run_rapid
 from tests.support.waiting import TIMEOUT_S, wait_until
 
-pytestmark = [pytest.mark.browser, pytest.mark.slow("fifteen events and twenty readers"), pytest.mark.timeout(900)]
+pytestmark = [pytest.mark.browser, pytest.mark.slow("twenty events and twenty readers"), pytest.mark.timeout(1500)]
 
 FIRST = DAY_OBS * 100_000
 NIGHT = f"/api/nights/{DAY_OBS}"
+NEXT_NIGHT = "a change of night"
 FWHMS = (1.0, 1.02, 1.04, 1.01, 1.03, 1.05, 1.0, 1.2)
 
 
@@ -53,7 +57,7 @@ class Night:
         self.display, self.head = stack.enter_context(ExitStack()), stack.enter_context(ExitStack())
         self.url, self.pages, self._open_page = "", {}, open_page
         stage.pretend_to_run()
-        self.head.enter_context(RequestServerThread(stage))
+        self.head.enter_context(RequestServerThread(stage, with_alerts=True))
         for seq_num, fwhm in enumerate(FWHMS, 1):
             self.expose(seq_num, fwhm=fwhm)
         self.restart_display()
@@ -73,6 +77,14 @@ class Night:
         stage.job_queue.complete(stage.take(0), {})
         stage.make_summary = make_summary
         stage.gather()
+
+    def begin_next_night(self) -> None:
+        exposure_id = FIRST + 100_001
+        stored = self.stage.results.latest_summary("LATISS", FIRST + 1)
+        changes = {"exposure": exposure_id, "day_obs": DAY_OBS + 1, "gathered_at": self.stage.now}
+        self.stage.results.put_summary(stored.model_copy(update=changes))
+        key = BatchKey(exposure_id=exposure_id, pipeline=stored.pipeline)
+        self.stage.job_queue.publish(EventKind.SUMMARY_READY, batch=key, data={"version": 1, "image_type": "science"})
 
     def restart_display(self) -> None:
         self.display.close()
@@ -113,7 +125,8 @@ def find_grade(text: str) -> str:
 
 def read_banner(page: Page) -> Reading:
     word, advice = (page.locator(f"#verdict .{name}").text_content() for name in ("word", "advice"))
-    return Reading(find_grade(word), "Move" in advice, page.locator("#verdict").get_attribute("data-stale") is None)
+    is_current = page.locator("#verdict").get_attribute("data-stale") is None and not word.startswith("No image")
+    return Reading(find_grade(word), "Move" in advice, is_current)
 
 
 def read_title(page: Page) -> Reading:
@@ -123,7 +136,29 @@ def read_title(page: Page) -> Reading:
 
 def read_card(page: Page) -> Reading:
     card = page.locator('section[aria-label="LATISS"]')
-    return Reading(find_grade(card.inner_text()), None, card.get_attribute("data-mark") != "quiet")
+    return Reading(find_grade(card.inner_text()), None, card.get_attribute("data-mark") not in {"quiet", "late"})
+
+
+def has_order(text: str) -> bool:
+    """Return whether a text orders a move. One in quotation marks is history."""
+    return "Move the" in re.sub("“.*?”", "", text)
+
+
+def read_alerts(night: Night) -> Reading:
+    """Return what the firing alerts on this exposure order. A single Bad exposure may raise none."""
+    problems = [alert["trouble"] for alert in night.get("/api/alerts").json()["alerts"]]
+    texts = [problem["text"] for problem in problems if problem["exposure_id"] == night.exposure_id]
+    return Reading(None, any(map(has_order, texts))) if texts else Reading()
+
+
+def read_focus(night: Night) -> Reading:
+    return Reading(None, has_order(night.page("/focus").locator("#defocus").text_content()))
+
+
+def read_situation(night: Night) -> Reading:
+    with RapidClient(night.stage.settings.redis_url, "LATISS") as client:
+        newest = client.situation()
+    return Reading(None, None, (newest.exposure_id, newest.currency) == (night.exposure_id, "current"))
 
 
 def read_client(night: Night) -> Reading:
@@ -162,9 +197,15 @@ READERS: dict[str, Callable[[Night], Reading]] = {
     "the CSV": lambda night: Reading(night.find(list(csv.DictReader(night.get(f"{NIGHT}/csv").content.decode("utf-8-sig").splitlines())))["grade"]),
     "RapidData": read_table,
     "RapidClient": read_client,
+    "RapidClient.situation": read_situation,
+    "the alerts": read_alerts,
+    "Focus": read_focus,
     "rapid status": lambda night: read_record(json.loads(night.run("status", "--json"))["newest"]["verdict"]["current"]),
     "rapid night keep": read_keepers,
 }  # fmt: skip
+
+NEWEST_ONLY = {"pages/now.js", "the title of Now", "pages/cameras.js", "pages/night.js", "/api/now", "/api/cameras", "rapid status"}  # fmt: skip
+"""The readers that leave an exposure when the next night begins."""
 
 OTHER_GRADES = {
     "/api/exposures/{exposure_id}/versions": "the stored summaries, with the verdicts of their time",
@@ -181,7 +222,7 @@ OTHER_GRADES = {
 """The routes with grades that are not an exposure's current one."""
 
 
-def play(night: Night) -> Iterator[tuple[str, Reading]]:
+def play(night: Night, monkeypatch: pytest.MonkeyPatch) -> Iterator[tuple[str, Reading]]:
     """Make each event happen, and yield its name with what all must say afterwards."""
     stage = night.stage
     yield "a good exposure", Reading("good", False, True)
@@ -213,8 +254,25 @@ def play(night: Night) -> Iterator[tuple[str, Reading]]:
     key = BatchKey(run="again", exposure_id=night.exposure_id, pipeline=stored.pipeline)
     stage.job_queue.publish(EventKind.SUMMARY_READY, batch=key, data={"version": 1, "image_type": "science"})
     yield "a campaign", Reading("bad", True, True)
+
+    visit = NextVisit(group_id="long", instrument="LATISS", duration=3000)
+    stage.job_queue.execute(announce, visit, validity_s=3600, now_ms=stage.job_queue.now_ms())
+    with monkeypatch.context() as patch:
+        # Without the visit, the next image of 30 s is overdue from just after its announcement.
+        pause_s = (stage.now - stored.gathered_at).total_seconds() + 2 - 30
+        patch.setattr("rapid.alerts.rhythm._find_longest_ordinary_pause_s", lambda _beats: pause_s)
+        yield "an announced long visit", Reading("bad", True, True)
+        patch.setattr("rapid.alerts.rhythm._find_next_visit", lambda *_: None)
+        yield "the next image is overdue", Reading(None, None, False)
+
+    began = stage.now
     night.send("POST", f"/api/exposures/{night.exposure_id}/acknowledged")
     yield "an acknowledgement", Reading("bad", False, True)
+    stamp = ArrivalStamp(arrived_at=stage.now, observed_at=began).to_info()
+    with monkeypatch.context() as patch:
+        patch.setattr(stage, "info", lambda *arguments: Stage.info(stage, *arguments) | stamp)
+        night.expose(len(FWHMS) + 2, verdict=make_defocus(90))
+    yield "an exposure that was under way", Reading("bad", False, True)
     night.restart_display()
     yield "a restart", Reading("bad", False, True)
     night.send("PUT", "/api/night-state", state="paused", reason="wind")
@@ -237,21 +295,26 @@ def play(night: Night) -> Iterator[tuple[str, Reading]]:
     stage.pretend_to_run()
     yield "a head leads again", Reading("bad", False, True)
 
-    stage.post(len(FWHMS) + 2)
+    stage.post(len(FWHMS) + 3)
     stage.job_queue.complete(stage.take(0), {})
     yield "no gather makes the next summary", Reading("bad", False, False)
 
+    night.begin_next_night()
+    yield NEXT_NIGHT, Reading("bad", False, False)
 
-def test_all_readers_agree_after_each_event(make_stage, open_page):
+
+def test_all_readers_agree_after_each_event(make_stage, open_page, monkeypatch):
     with ExitStack() as stack:
         night = Night(make_stage("LATISS"), open_page, stack)
-        for event, expected in play(night):
+        for event, expected in play(night, monkeypatch):
             for name, read in READERS.items():
+                if event == NEXT_NIGHT and name in NEWEST_ONLY:
+                    continue
                 readings = []
 
                 def agrees(read=read, readings=readings, expected=expected) -> bool:
                     readings.append(read(night))
-                    return all(part in {None, right} for part, right in zip(readings[-1], expected, strict=True))
+                    return all(None in pair or pair[0] == pair[1] for pair in zip(readings[-1], expected, strict=True))
 
                 try:
                     wait_until(agrees, name, interval_s=0.2)
@@ -297,6 +360,8 @@ def test_a_page_that_was_left_open_shows_the_same_as_a_new_one(make_stage, open_
         night.stage.gather()
         night.send("PUT", "/api/night-state", state="paused", reason="wind")
         yield "an undo, a defocus, a failed job and a pause"
+        night.begin_next_night()
+        yield NEXT_NIGHT
 
     with ExitStack() as stack:
         night = Night(make_stage("LATISS"), open_page, stack)

@@ -4,8 +4,8 @@ from datetime import UTC, datetime, timedelta
 
 import pytest
 
-from rapid.coordination.verdicts.currency import choose_current_exposure
-from rapid.display.live.exposure_state import LiveBatch, LiveExposure
+from rapid.coordination.verdicts.currency import Arrival
+from rapid.coordination.verdicts.situation import CameraSituation
 
 NOW = datetime(2026, 11, 21, 3, tzinfo=UTC)
 
@@ -21,11 +21,6 @@ NOW = datetime(2026, 11, 21, 3, tzinfo=UTC)
     ],
 )
 def test_a_verdict_applies_until_it_is_outdated(verdict_age_s, arrival_age_s, exposure_time_s, expected):
-    judged = LiveBatch("quicklook", judged_at=NOW - timedelta(seconds=verdict_age_s))
-    waiting = LiveBatch("quicklook", info={"exposure_time_s": exposure_time_s})
-    exposures = [
-        LiveExposure(2, {"quicklook": waiting}, first_seen=NOW - timedelta(seconds=arrival_age_s)),
-        LiveExposure(1, {"quicklook": judged}),
-    ]
-    chosen = choose_current_exposure((exposure.arrival for exposure in exposures), now=NOW)
-    assert chosen[0].exposure_id == (expected or exposures[0].exposure_id)
+    waiting = Arrival(2, NOW - timedelta(seconds=arrival_age_s), exposure_time_s=exposure_time_s)
+    judged = Arrival(1, None, judged_at=NOW - timedelta(seconds=verdict_age_s))
+    assert CameraSituation(arrivals=(waiting, judged)).judge(NOW).exposure_id == (expected or waiting.exposure_id)

@@ -46,7 +46,7 @@ def make_row(seq_num: int, **changes) -> ExposureRow:
         flag=changes.pop("flag", None),
     )
     fields["current"] = show_verdict(
-        current, ExposureRow.model_fields["headline"].get_default(call_default_factory=True)
+        current, None, lambda _: ExposureRow.model_fields["headline"].get_default(call_default_factory=True)
     )
     return ExposureRow.model_validate(fields | changes)
 

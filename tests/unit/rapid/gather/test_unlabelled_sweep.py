@@ -6,8 +6,7 @@ import numpy as np
 import pytest
 import sqlalchemy as sa
 
-from payloads.verdict.actions import Advice
-from payloads.verdict.verdict import Verdict
+from payloads.verdict.verdict import Cause, Evidence, Verdict
 from rapid.alerts.exposures import AlertExposure
 from rapid.coordination.verdicts.focus import read_focus_advice
 from rapid.definitions.camera.headers import FocusKey, HeaderKeys
@@ -48,9 +47,12 @@ def test_all_exposures_of_a_sweep_are_known_as_such_in_the_end(tmp_path, order):
 
 
 @pytest.mark.parametrize(
-    ("ordered", "action"), [("", "stay"), (Advice.SWEEP_FOCUS_AT_BREAK, "stay"), (Advice.SWEEP_FOCUS, "sweep")]
+    ("kind", "variant", "action"),
+    [("focus", "unlisted", "stay"), ("focus_drift", "night", "stay"), ("focus", "flatter", "sweep")],
 )
-def test_the_focuser_is_not_said_to_be_right_while_the_verdict_orders_a_sweep(tmp_path, ordered, action):
+def test_the_focuser_is_not_said_to_be_right_while_the_verdict_orders_a_sweep(tmp_path, kind, variant, action):
+    cause = Cause(kind=kind, variant=variant, text="Probably defocus", evidence=[Evidence(what="FWHM", value=2.0)])
+    cause = cause.model_copy(update={"advice": str(cause.message.action or "")})
     positions_mm = (*POSITIONS_MM, 1.2)
     with contextlib.closing(open_results(str(tmp_path / "results.sqlite"))) as results:
         for seq_num, z_mm in enumerate(positions_mm, start=1):
@@ -59,7 +61,9 @@ def test_the_focuser_is_not_said_to_be_right_while_the_verdict_orders_a_sweep(tm
             results.put_result(result)
             add_verdict(summary, results, [result])
             if seq_num == len(positions_mm):
-                summary.verdict = Verdict(judgement="usable", reason="Probably defocus.", advice=ordered)
+                summary.verdict = Verdict(
+                    judgement="usable", reason="Probably defocus.", advice=cause.advice, causes=[cause]
+                )
             results.put_summary(summary)
         store = FocusStore(results, load_camera(summary.camera))
         advice = read_focus_advice(results, store, store.read_state())

@@ -32,6 +32,7 @@ def test_every_key_in_the_functions_is_in_the_table() -> None:
         "publish_sent",
         "ingested",
         "silent_stores",
+        "situation",
         "answered",
         "data_id",
         "data_lost",

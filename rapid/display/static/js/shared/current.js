@@ -9,9 +9,9 @@
 export const asShown = (row) => ({ ...row, computed: row.headline, headline: row.current.headline });
 
 /**
- * Whether an action of an exposure must not be carried out.
+ * Whether the advice of a cause must not be carried out: it is acknowledged, outdated, or replaced by another action.
  * @param {?ExposureRow} row
- * @param {string} text Its sentence.
+ * @param {{kind: string, variant: string}} cause
  */
-export const isPast = (row, text) =>
-  Boolean(row?.current.is_outdated || row?.current.actions.some((one) => one.text === text && one.state !== "open"));
+export const isPast = (row, { kind, variant }) =>
+  Boolean(row?.current.is_outdated || row?.current.past_causes.includes(`${kind}.${variant}`));

@@ -26,6 +26,7 @@
  * @property {string} currency
  * @property {string} currency_note
  * @property {boolean} is_outdated
+ * @property {string[]} past_causes
  */
 
 /**

@@ -122,7 +122,7 @@ export function evidence({ headline, verdict, explanations }, { row = null, isFo
     ...section("Not measured", verdict.not_measured, table(verdict.not_measured.map((one) => [one.what, one.why]))),
   ];
   const meaningOf = (cause) => meaning.get(cause.kind === "site_limit" ? cause.variant : cause.kind);
-  const causes = (isMinor) => verdict.causes.filter((cause) => Boolean(meaningOf(cause)?.is_minor) === isMinor).map((cause) => causeOf(cause, meaningOf(cause), isPast(row, cause.advice)));
+  const causes = (isMinor) => verdict.causes.filter((cause) => Boolean(meaningOf(cause)?.is_minor) === isMinor).map((cause) => causeOf(cause, meaningOf(cause), isPast(row, cause)));
   const [reported, minor] = [causes(false), causes(true)];
   return [
     ...reported,

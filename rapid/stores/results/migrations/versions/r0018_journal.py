@@ -87,6 +87,18 @@ def _convert_limits() -> None:
     )
 
 
+def _forget_revisions_of_alerts() -> None:
+    alert = sa.table("alert", sa.column("id"), sa.column("document", sa.JSON))
+    is_revised = sa.cast(alert.c.document, sa.Text).contains("n_revisions")
+    for row in op.get_bind().execute(alert.select().where(is_revised)).all():
+        document = {name: value for name, value in row.document.items() if name != "n_revisions"}
+        op.execute(alert.update().where(alert.c.id == row.id).values(document=document))
+
+    delivery = sa.table("alert_delivery", sa.column("state", sa.String))
+    for state in op.get_bind().scalars(delivery.select().where(delivery.c.state.contains("*")).distinct()).all():
+        op.execute(delivery.update().where(delivery.c.state == state).values(state=state.partition("*")[0]))
+
+
 def downgrade() -> None:
     """Changes can no longer be undone by their ids. All notes, grades, limits and exclusions stay in force."""
     next_night = sa.select(sa.func.min(_other.c.day_obs)).where(
@@ -105,6 +117,7 @@ def downgrade() -> None:
         change = {name: value for name, value in row.change.items() if name != "undoes"}
         op.execute(control.update().where(control.c.id == row.id).values(change=change))
 
+    _forget_revisions_of_alerts()
     for name in ("note", "edited_by", "edited_at"):
         drop_column("night_log", name)
     op.drop_table("changed_row")

@@ -5,8 +5,12 @@ import pytest
 from payloads.verdict.verdict import Judgement, LimitedQuantity
 from rapid.head.alerts.current_exposures import RevisionReader
 from rapid.judging.hindsight import Hindsight
+from rapid.publish.alerts.channels.pagerduty import PagerDuty
+from rapid.publish.alerts.channels.webhook import Webhook
+from rapid.publish.alerts.decide import find_due
 from rapid.reports.report import night_report
 from rapid.stores.alerts.models import Resolution
+from rapid.stores.alerts.store import AlertStore
 from rapid.stores.exclusions.bad_exposures import BadExposureStore
 from rapid.stores.nightlog.store import NightLog
 from rapid.stores.results.observer_limits import ObserverLimitStore
@@ -74,3 +78,21 @@ def test_the_report_of_the_next_night_has_the_unsolved_problem(site):
         make_judged_summary(1, "g", day_obs=day_obs, exposure=day_obs * 100_000 + 1, image_type="bias")
     )
     assert [alert.id for alert in night_report(CAMERA, site.results, day_obs).handover.earlier_alerts] == [1]
+
+
+@pytest.mark.parametrize(
+    ("receiver", "expected"), [(Webhook(webhook="http://localhost"), ["update"]), (PagerDuty(pagerduty="a" * 32), [])]
+)
+def test_those_who_were_told_hear_once_of_a_rewording(site, receiver, expected):
+    (alert,) = site.list_alerts()
+    (told,) = find_due(alert, None, receiver, now=site.now)
+    grade(site, Judgement.USABLE)
+    site.monitor.revisions = RevisionReader(site.results, CAMERA.name).read(site.monitor.recent.tonight)
+    site.monitor.update_readings()
+    store = AlertStore(site.results.engine)
+    (reworded,) = store.reconcile(CAMERA.name, site.monitor.decide(site.now), now=site.now, is_revision=True)
+
+    due = find_due(reworded, told.state, receiver, now=site.now)
+    assert [notification.status for notification in due] == expected
+    assert not find_due(reworded, [told, *due][-1].state, receiver, now=site.now)
+    assert [one.status for one in find_due(reworded, None, receiver, now=site.now)] == ["trigger"]
