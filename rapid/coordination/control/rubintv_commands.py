@@ -122,6 +122,8 @@ class RubinTVCommands:
             async with asyncio.timeout(PROBE_TIMEOUT_S):
                 await self._event_received.wait()
         except TimeoutError:
+            if self._owner not in {None, self._store.camera.name}:
+                return  # This head has written no readback.
             log.error(
                 "commands of RubinTV's admin page will not be received: the server sends no keyspace events",
                 how_to=CONFIGURATION_HINT,

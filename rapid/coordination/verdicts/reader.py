@@ -9,6 +9,8 @@ from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 from typing import TYPE_CHECKING, Any
 
+import structlog
+
 from rapid.alerts.rhythm import RHYTHM_WINDOW, AnnouncedVisit, Beat
 from rapid.base.runtime.clock import utc_now
 from rapid.base.runtime.iterables import group_by
@@ -28,6 +30,7 @@ from rapid.definitions.exposure.models import is_on_sky
 from rapid.definitions.exposure.stored_metadata import StoredMetadata
 from rapid.definitions.exposure.times import as_utc
 from rapid.definitions.pipeline.store import main_pipeline
+from rapid.errors import StoreError
 from rapid.job_queue.commands import JobQueueCommands
 from rapid.job_queue.models import PROMPT, BatchKey, BatchState
 from rapid.job_queue.redis_operation import Command, RedisOperation, read_newest_id
@@ -43,6 +46,8 @@ from rapid.stores.results.store import ResultsStore
 
 if TYPE_CHECKING:
     from rapid.stores.results.focus import FocusStore
+
+log = structlog.get_logger()
 
 N_RECENT_BATCHES, MAX_WAITING_EXPOSURES = 200, 20
 """Numbers of the last batches in the job queue, and of their exposures, that are searched for one with a summary."""
@@ -200,7 +205,7 @@ class SituationAssembler:
             last=self._describe_last_image(exposures, found.visits) if exposures else None,
             night_state=NightStateStore(self._results.engine).current(self._name).state,
             stoppage=found.stoppage,
-            focus=self._predict_focus(exposure_id_to_day_obs(arrivals[0].exposure_id)) if arrivals else None,
+            focus=self._predict_focus(exposure_id_to_day_obs(arrivals[0].exposure_id) if arrivals else 0),
         )
 
     def _list_exposures(self, news: QueueNews, now: datetime) -> list[_Exposure]:
@@ -258,18 +263,24 @@ class SituationAssembler:
         )
 
     def _predict_focus(self, day_obs: int) -> FocusPrediction | None:
-        if self._camera is None or not has_focuser(self._camera) or not self._summaries.state:
+        if self._camera is None or not has_focuser(self._camera):
             return None
         inputs = (
             self._summaries.state,
             DueStore(self._results.engine).read_stamp(NightKey(self._name, self._run, day_obs)),
         )
         if inputs != self._focus[0]:
-            from rapid.coordination.verdicts.focus import predict_focus  # The head starts without numpy.
+            from rapid.coordination.verdicts.focus import predict_focus  # Only the head of a focuser needs numpy.
             from rapid.stores.results.focus import FocusStore
 
             store = self._focus_store = self._focus_store or FocusStore(self._results, self._camera, self._run)
-            self._focus = inputs, predict_focus(store, store.read_state())
+            try:
+                self._focus = inputs, predict_focus(store, store.read_state())
+            except StoreError:
+                raise
+            except Exception:
+                log.exception("the focus cannot be predicted")  # The verdicts keep their own actions.
+                self._focus = inputs, None
         return self._focus[1]
 
 

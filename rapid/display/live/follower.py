@@ -214,7 +214,7 @@ class EventFollower:
         """Show the night from the results store, so that the pages are not empty while Redis is down."""
         self._reader.set_night(await self._load_stored_night())
         if self._night.exposures:
-            await self._reader.read_situation()
+            await self._reader.read_situation(has_redis=False)
             await self._load_metrics()
             await self._reader.read_people()
             # A page that was loaded while the night was still empty, and connects only now, must reload its data.

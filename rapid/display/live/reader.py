@@ -159,12 +159,14 @@ class EventReader:
         """
         self.broadcaster.raise_revision()  # Shared replies end at once, and not only when the event returns.
         await self.read_people()
+        has_redis = True
         try:
             await self.query_redis(self.job_queue.publish(event, data=data))
         except StoreError:
+            has_redis = False
             self.broadcaster.publish(ServerSentEvent.make(kind, data))
         if data.get("what") == NIGHT_STATE:
-            await self.show_situation()
+            await self.show_situation(has_redis=has_redis)
 
     async def query_redis(self, operation: Awaitable[T]) -> T:
         """Await a Redis operation and record whether Redis is available; raises `StoreError` if it is not."""
@@ -219,15 +221,14 @@ class EventReader:
         """Whether the night is observing, paused or ended."""
         return self._record.night_state
 
-    async def read_situation(self) -> None:
+    async def read_situation(self, *, has_redis: bool = True) -> None:
         """Read the situation that the head has published. This raises no error, and sends nothing to the browsers."""
         async with self._reading_record:
-            try:
-                found = await self.query_redis(
-                    self.job_queue.connection.run(read_published_or_news(self.job_queue, self.settings.run))
-                )
-            except StoreError:
-                found = QueueNews(stoppage=None)
+            found: CameraSituation | QueueNews = QueueNews(stoppage=None)
+            if has_redis:
+                with contextlib.suppress(StoreError):
+                    reading = read_published_or_news(self.job_queue, self.settings.run)
+                    found = await self.query_redis(self.job_queue.connection.run(reading))
             record = self._record.model_copy(update={"stoppage": found.stoppage})
             if isinstance(found, CameraSituation):
                 record = found
@@ -246,10 +247,10 @@ class EventReader:
         batches = exposure.batches.values() if exposure else ()
         return not any(batch.summary and batch.summary.version >= judged.version for batch in batches)
 
-    async def show_situation(self) -> None:
+    async def show_situation(self, *, has_redis: bool = True) -> None:
         """Read the situation, and tell the browsers what has changed."""
         before = self._record.last
-        await self.read_situation()
+        await self.read_situation(has_redis=has_redis)
         after, changed = self._record.last, self.renew_situation()
         if changed:
             self.publish_rows(changed)
@@ -260,13 +261,16 @@ class EventReader:
         """Show each record that the head publishes, and notice one that expires, until the task is cancelled."""
         entry_id, timeout_s = "0-0", self.settings.heartbeat_s / 2
         while True:
+            has_redis = True
             try:
                 waiting = wait_for_situation(self.job_queue.prefix, entry_id, timeout_s=timeout_s)
                 entry_id = await self.query_redis(self.job_queue.connection.run(waiting))
             except StoreError:
-                await asyncio.sleep(timeout_s)
+                has_redis = False
             if self.last_event_id != EVENT_ID_NOT_LOADED:
-                await self.show_situation()
+                await self.show_situation(has_redis=has_redis)
+            if not has_redis:
+                await asyncio.sleep(timeout_s)
 
     def renew_situation(self) -> set[int]:
         """Bring the night's situation up to the present; return the exposures whose rows must be sent again."""
