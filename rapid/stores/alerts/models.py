@@ -275,6 +275,22 @@ class Alert(FrozenModel):
         }
         return self.model_copy(update=changes)
 
+    def with_moves_of(self, others: Sequence["Alert"]) -> "Alert":
+        """Return the alert with the acknowledgements of its moves that somebody has given elsewhere, as on an exposure."""
+        due = [order for order in self.problem.orders if order.value is not None]
+        given = (
+            past
+            for order in due
+            if not any(map(order.is_covered_by, self.acknowledged_orders))
+            for other in others
+            if other.id != self.id and other.covers(order, self.problem.exposure_id or 0)
+            for past in other.acknowledged_orders
+            if order.is_covered_by(past)
+        )
+        return self.model_copy(
+            update={"acknowledged_orders": tuple(dict.fromkeys((*self.acknowledged_orders, *given)))}
+        )
+
     def with_analysis(self, request_id: str) -> "Alert":
         """Return the alert with the request for its analysis, unless it has one."""
         return self.model_copy(update={"request_id": self.request_id or request_id})

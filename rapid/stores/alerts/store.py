@@ -71,10 +71,13 @@ class AlertStore(SqlStore):
         with self._begin("cannot write alerts") as connection:
             self._lock(connection, ALERT_LOCK)
             firing = [_row_to_alert(row) for row in connection.execute(_select(camera, _IS_OPEN, with_readings=True))]
+            has_moves = any(order.value is not None for problem in problems_by_key.values() for order in problem.orders)
+            recent = _select(camera, _open_since(now - ACKNOWLEDGEMENT_DURATION), _IS_ACKNOWLEDGED)
+            acknowledged = [_row_to_alert(row) for row in connection.execute(recent)] if has_moves else []
             problem_by_alert_id = {alert.id: problems_by_key.pop(alert.problem.key, None) for alert in firing}
             for stored in firing:
                 if problem := problem_by_alert_id[stored.id] or pop_final_problem(stored.problem, problems_by_key):
-                    alert = stored.continued(problem, now=now)
+                    alert = stored.continued(problem, now=now).with_moves_of(acknowledged)
                     if is_revision and problem.exposure_id and problem.text != stored.problem.text:
                         alert = alert.model_copy(update={"n_revisions": stored.n_revisions + 1})
                 else:
@@ -85,9 +88,12 @@ class AlertStore(SqlStore):
             for problem in problems_by_key.values():
                 same_key = _select(camera, _ALERT.trouble == problem.key).limit(1)
                 if problem.is_relapse and (last := connection.execute(same_key).first()):
-                    changed.append(_replace(connection, _row_to_alert(last).reopened(problem, now=now)))
+                    changed.append(
+                        _replace(connection, _row_to_alert(last).reopened(problem, now=now).with_moves_of(acknowledged))
+                    )
                     continue
                 alert = Alert(id=0, camera=camera, problem=problem, begun_at=now, day_obs=day_obs)
+                alert = alert.with_moves_of(acknowledged)
                 changed.append(alert.model_copy(update={"id": add_row(connection, alerts, _alert_to_row(alert))}))
         return changed
 

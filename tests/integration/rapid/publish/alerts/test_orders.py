@@ -9,6 +9,7 @@ from rapid.alerts.exposures import AlertExposure
 from rapid.alerts.monitor import AlertMonitor
 from rapid.reports.handover import read_handover, read_unsolved
 from rapid.reports.page import render_handover
+from rapid.stores.alerts.models import AlertCondition, Order
 from rapid.stores.alerts.night_state import NightState, NightStateChange
 from rapid.stores.alerts.store import AlertStore
 from tests.support.alerts.orders import make_defocus
@@ -173,3 +174,15 @@ def test_a_rule_says_whether_its_alert_has_the_actions_of_the_verdict(read, resu
     watch.expose(make_defocus(60))
 
     assert [order.code for order in watch.problem.orders] == codes
+
+
+@pytest.mark.parametrize(("began_s", "is_ordered"), [(-10, False), (10, True)])
+def test_a_new_alert_does_not_order_a_move_that_was_acknowledged_during_its_exposure(results, began_s, is_ordered):
+    store, move = AlertStore(results.engine), Order(code="move_hexapod", text="Move.", value=60, error=3, unit="µm")
+    store.add_acknowledged_orders(CAMERA.name, 1, [move], by="ann", now=START)
+    again = move.model_copy(update={"value": 90, "exposed_at": START + timedelta(seconds=began_s)})
+    problem = AlertCondition(
+        key="focus", severity="warning", text="Bad. Action: Move.", action="Move.", exposure_id=2, orders=[again]
+    )
+    (alert,) = store.reconcile(CAMERA.name, [problem], now=START + timedelta(seconds=40))
+    assert bool(alert.as_shown().problem.orders) is is_ordered
