@@ -133,7 +133,8 @@ class EventFollower:
                     )
                     outage.record_success()
                     if events:
-                        await self._apply_events(events)
+                        async with self._reader.updating:
+                            await self._apply_events(events)
                     if self._night.has_gone_back or any(event.data.get(WITHDRAWN_KEY) for event in events):
                         await self._rebuild_night()
                     if not self._is_summary_next(events):

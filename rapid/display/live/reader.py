@@ -103,6 +103,8 @@ class EventReader:
         self.backend_monitor = BackendMonitor(job_queue, results, broadcaster)
         self._anonymous_queries = asyncio.Semaphore(MAX_ANONYMOUS_QUERIES)
         self.is_night_loaded = False
+        self.updating = asyncio.Lock()
+        """It is held while events are applied, so that no row is sent ahead of its numbers and pictures."""
         self._record = CameraSituation()
         self._assembler = SituationAssembler(results, camera, settings.run)
         self._reading_record, self._is_night_new = asyncio.Lock(), True
@@ -268,7 +270,8 @@ class EventReader:
             except StoreError:
                 has_redis = False
             if self.last_event_id != EVENT_ID_NOT_LOADED:
-                await self.show_situation(has_redis=has_redis)
+                async with self.updating:
+                    await self.show_situation(has_redis=has_redis)
             if not has_redis:
                 await asyncio.sleep(timeout_s)
 
