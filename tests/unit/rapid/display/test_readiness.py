@@ -46,3 +46,17 @@ def test_every_expected_ccd_needs_a_result_and_a_master(finished, excluded, with
     build = make_flat(finished=finished, pipeline="build_flat", control={})
 
     assert words in describe([flat, build], with_master=with_master)
+
+
+def test_the_camera_is_not_ready_while_the_sky_gets_no_flat():
+    flat = make_flat()
+    info = flat.info | {"physical_filter": "r", "image_type": "science", "can_see_sky": True}
+    sky = make_flat(exposure=flat.exposure + 1, image_type="science", info=info)
+
+    assert describe([flat, sky]) == "The calibrations have passed, but no master flat is in use for r."
+
+
+def test_a_failed_calibration_names_the_ccd_that_it_lacks():
+    flat = make_flat(finished=range(8), verdict=Verdict(judgement=Judgement.BAD, reason="A CCD is missing."))
+
+    assert describe([flat]).endswith("It lacks R22_S22.")
