@@ -15,7 +15,7 @@ from payloads.quality.background_mesh import clipped_scatter
 from payloads.quality.sky import UNDETECTABLE_PLANES
 
 MIN_PROBED_PIXELS = 6_000_000
-"""Size of an image below which its search takes too little time to be worth the probe."""
+"""Size of an image below which its search takes too little time to be worth the probe, unless its centre has a nebula."""
 CUTOUT_PX, CUTOUT_CENTRES = 384, ((0.5, 0.5), (0.25, 0.25), (0.75, 0.75), (0.25, 0.75), (0.75, 0.25))
 """Side of the cutouts, and their places as fractions of the image's height and width."""
 MIN_PEAK_SIGMA, MIN_PEAKS = 20.0, 8
@@ -41,7 +41,7 @@ class ProbedStars(NamedTuple):
 
 def probe_stars(image: NDArray[np.float32], mask: NDArray[np.int32] | None) -> ProbedStars:
     """Return what the bright peaks of an image say about its stars; nothing if they are too few."""
-    if image.size < MIN_PROBED_PIXELS or min(image.shape) < 2 * CUTOUT_PX:
+    if min(image.shape) < 2 * CUTOUT_PX:
         return ProbedStars()
 
     shoulders, is_smooth = np.empty((len(FACTORS), 0)), True
@@ -50,6 +50,8 @@ def probe_stars(image: NDArray[np.float32], mask: NDArray[np.int32] | None) -> P
         region = tuple(slice(start, start + CUTOUT_PX) for start in starts)
         of_cutout, is_cutout_smooth = _measure_shoulders(image[region], None if mask is None else mask[region])
         shoulders, is_smooth = np.hstack([shoulders, of_cutout]), is_smooth and is_cutout_smooth
+        if is_smooth and image.size < MIN_PROBED_PIXELS:
+            return ProbedStars()
         if shoulders.shape[1] >= 2 * MIN_PEAKS:
             break
     if shoulders.shape[1] < MIN_PEAKS:

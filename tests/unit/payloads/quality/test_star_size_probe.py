@@ -41,6 +41,13 @@ def test_wider_stars_get_larger_blocks_and_the_same_measurements(fwhm_px, factor
     assert binned.n_stars >= 0.95 * plain.n_stars
 
 
+@pytest.mark.parametrize(("wisps_e", "factor"), [(0.0, 1), (100.0, 2)])
+def test_a_small_image_is_binned_only_if_it_has_a_nebula(monkeypatch, wisps_e, factor):
+    monkeypatch.setattr(star_size_probe, "MIN_PROBED_PIXELS", 2 * SHAPE[0] * SHAPE[1])
+    wisps = cv2.resize(np.random.default_rng(1).standard_normal((100, 100)), SHAPE, interpolation=cv2.INTER_CUBIC)
+    assert probe_stars(make_image(4.0) + np.float32(wisps_e * wisps), None).bin_factor == factor
+
+
 def test_hot_pixels_do_not_count_but_thin_trails_do():
     image = make_image(3.5)
     image[5::40, 5::40] += 5000.0
