@@ -25,6 +25,7 @@ from rapid.base.runtime.descendants import kill_descendants, kill_group
 from rapid.base.runtime.line_process import has_secrets
 from rapid.base.runtime.process_start import is_starting
 from rapid.base.runtime.standby import ModuleCommand, Standby, can_fork, fork_standbys, release_standbys, take_standby
+from rapid.base.runtime.template import Template
 from rapid.config import reveal_secret
 from rapid.definitions.pipeline.store import default_pipeline_registry
 from rapid.errors import StoreError
@@ -127,11 +128,14 @@ class Supervisor:
         that killed it.
     max_silence_s
         Time without a heartbeat after which a role is killed, and so replaced; None for no limit. Set it before `start`.
+    template
+        Forks the roles if this process has no standbys.
     start_process
-        Starts the process of a role. Tests replace it with a fork server, which is faster.
+        Starts the process of a role that is not forked. Tests replace it with a fork server, which is faster.
     """
 
     start_process: type[subprocess.Popen[str]] = subprocess.Popen
+    template: Template | None = None
     max_silence_s: float | None = None
 
     def __init__(
@@ -365,7 +369,7 @@ class Supervisor:
             environment = self._environment(role)
             pass_fds = self._supervisor_pipe.pass_fds if self._supervisor_pipe else ()
             # In a session of its own, so that Ctrl-C goes only to the supervisor, which stops the roles in order.
-            if (standby := take_standby()) is not None:
+            if (standby := take_standby() or (self.template.fork() if self.template else None)) is not None:
                 n_children = int(role.arguments[0] in ROLES_WITH_A_CHILD and not has_secrets(os.environ))
                 command = ModuleCommand(
                     role.module, role.arguments, environment, has_own_session=True, n_standbys=n_children

@@ -9,6 +9,7 @@ import sys
 import tempfile
 import threading
 from collections.abc import Iterator
+from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated, Any
 
@@ -340,7 +341,7 @@ def _play_in_system(
             clock=clock,
             seed=seed,
             max_gap_s=max_gap_s,
-            options=options,
+            options=replace(options, with_outputs=out is not None),
             on_step=report_progress,
             is_load_test=out is None and math.isfinite(clock.rate),
         )

@@ -93,7 +93,7 @@ def replay_night(
     options = (options or SystemOptions()).with_defaults_from(recording.manifest.system)
     is_paced = recording.is_paced and not is_load_test
     if is_load_test or recording.manifest.incident:
-        options = replace(options, with_plots=True)  # They are a part of the load.
+        options = replace(options, with_plots=True, with_outputs=True)  # They are a part of the load.
 
     with contextlib.ExitStack() as stack:
         stack.enter_context(use_night_pipelines(recording, folder))

@@ -43,6 +43,7 @@ from replay.playing.faults import FullDisk, Kill, ProcessFault, is_power_cut
 from replay.playing.machine_speed import measure_benchmark_s
 from replay.playing.mount_motion import add_mount_motion
 from replay.playing.queue_events import QueueEventFollower
+from replay.playing.role_template import get_template
 from replay.playing.targets import BucketTarget, DirectoryTarget, RawTarget, SystemTarget
 from replay.recording.answers import condense_answer
 from replay.recording.delivered import DeliveryLog
@@ -95,6 +96,8 @@ class SystemOptions:
         Timeout for the start of the head and the workers [s].
     with_plots
         Whether to draw plots, which are not compared, unless the setting ``draw_plots`` decides it.
+    with_outputs
+        Whether to publish to recorders. Without it, the result lacks the outputs of the destinations.
 
     Raises
     ------
@@ -111,6 +114,7 @@ class SystemOptions:
     settings: Mapping[str, Any] | None = None
     start_timeout_s: float = START_TIMEOUT_S
     with_plots: bool = False
+    with_outputs: bool = True
 
     def __post_init__(self) -> None:
         if self.has_in_process_head and self.raws:
@@ -185,6 +189,7 @@ class ReplaySystem:
             is_drawn = self.settings.draw_plots or bool(list_site_steps())  # A plugin may read them.
             self.settings = self.settings.model_copy(update={"draw_mosaics": is_drawn})
         role_settings = self.settings.model_copy(update={"build_calibs": False})  # see `replay.playing.calib_builds`
+        self._records_outputs = self.settings.shadow and self.options.with_outputs
         self.supervisor = Supervisor(
             # The metrics port belongs to the head.
             role_settings.model_copy(update={"metrics_port": 0}) if self.options.has_in_process_head else role_settings,
@@ -192,12 +197,13 @@ class ReplaySystem:
             n_heads=0 if self.options.has_in_process_head else self.options.n_heads or 1,
             n_gathers=self.options.n_gathers or 1,
             with_display=self.options.with_display,
-            publisher_module=PUBLISHER_MODULE if self.settings.shadow else "",
+            publisher_module=PUBLISHER_MODULE if self._records_outputs else "",
             # Each worker serves every pool, because more processes would take longer to start than a short night lasts.
             pool_workers=dict.fromkeys(find_dedicated_pools(default_pipeline_registry(), camera=self.camera.name), 0),
             backoff_s=0.1,
             max_backoff_s=1.0,
         )
+        self.supervisor.template = get_template()
         self._publisher = RecordedPublisher(self.supervisor)
         self._direct_source = DirectSource(self.raws, self.camera) if self.options.has_in_process_head else None
         self._head: HeadThread | None = None
@@ -288,7 +294,7 @@ class ReplaySystem:
             raise StoreError(f"the system did not start in {timeout_s:.0f} s\n{places}\n{logs}")
         if (error := get_head_error()) is not None:
             raise StoreError(f"the head did not start: {error}") from error
-        if self.settings.shadow:
+        if self._records_outputs:
             try:
                 self._publisher.wait_until_up(self.stall_s)
             except StalledError as stall:
@@ -452,7 +458,7 @@ class ReplaySystem:
         return result if recording.has_faults else self._confirm_alerts(result)
 
     def _get_outputs(self, task: OutputsTask) -> list[OutputTable]:
-        if self.has_stalled:
+        if self.has_stalled or not self.options.with_outputs:
             return []
         if not self.settings.shadow:  # The caller has asked for the real destinations.
             return publish_stored_night(task, settings=self.settings, stall_s=self.stall_s)

@@ -17,7 +17,9 @@ import signal
 import socket
 import subprocess
 import sys
+import tempfile
 import threading
+import time
 import traceback
 from collections.abc import Mapping, Sequence
 from pathlib import Path
@@ -39,27 +41,25 @@ _idle: list["Standby"] = []
 
 
 class ModuleCommand(NamedTuple):
-    """The command ``python -m MODULE ARGUMENTS`` with its environment, and how many standbys it forks for itself."""
+    """The command ``python -m MODULE ARGUMENTS`` with its surroundings, and how many standbys it forks for itself."""
 
     module: str
     arguments: Sequence[str]
     environment: Mapping[str, str]
     has_own_session: bool = False
     n_standbys: int = 0
+    folder: str = ""
 
 
 class Standby:
     """A forked process that runs one command. Its methods are those of `subprocess.Popen`."""
 
-    def __init__(self) -> None:
+    def __init__(self, pid: int, connection: socket.socket) -> None:
+        self.pid = pid
         self.returncode: int | None = None
         self.stdout: IO[str] | None = None
         self._lock = threading.Lock()
-        self._connection, childs_end = socket.socketpair()
-        with childs_end:
-            self.pid = os.fork()
-            if self.pid == 0:
-                _run_standby(childs_end)
+        self._connection = connection
 
     def start(self, command: ModuleCommand, files: Mapping[int, int]) -> None:
         """Run a command. ``files`` maps the numbers of its files to descriptors of this process."""
@@ -77,14 +77,20 @@ class Standby:
         """Return the exit status, which is negative for a signal; None while the process runs."""
         with self._lock:
             if self.returncode is None:
-                pid, status = os.waitpid(self.pid, os.WNOHANG)
-                self.returncode = os.waitstatus_to_exitcode(status) if pid else None
+                self.returncode = self._collect_status()
             return self.returncode
+
+    def _collect_status(self) -> int | None:
+        pid, status = os.waitpid(self.pid, os.WNOHANG)
+        return os.waitstatus_to_exitcode(status) if pid else None
+
+    def _watch_end(self) -> int:
+        return os.pidfd_open(self.pid)
 
     def open_end_descriptor(self) -> int:
         """Return a new file descriptor that is readable once the process has ended."""
         with self._lock:
-            return os.pidfd_open(self.pid) if self.returncode is None else os.eventfd(1)
+            return self._watch_end() if self.returncode is None else os.eventfd(1)
 
     def wait(self, timeout: float | None = None) -> int:
         """Return the exit status. Raise `subprocess.TimeoutExpired` if the process runs for longer than the timeout [s]."""
@@ -114,8 +120,13 @@ class Standby:
 
 
 def can_fork() -> bool:
-    """Return whether this process is a good template: it runs on Linux, with one thread also in numerical libraries."""
-    if not is_enabled or threading.active_count() > 1 or not SINGLE_THREAD_ENV.items() <= os.environ.items():
+    """Return whether this process can be forked: that `is_supported`, and it has one thread also in numerical libraries."""
+    return threading.active_count() == 1 and SINGLE_THREAD_ENV.items() <= os.environ.items() and is_supported()
+
+
+def is_supported() -> bool:
+    """Return whether standbys are enabled, and the system is a Linux that can watch them."""
+    if not is_enabled:
         return False
     try:
         os.close(os.pidfd_open(os.getpid()))
@@ -133,7 +144,15 @@ def fork_standbys(n: int) -> None:
     gc.freeze()  # a collection would write to every object, and so copy the shared memory
     with contextlib.suppress(OSError):  # without memory for a copy, the child starts in the usual way
         for _ in range(n):
-            _idle.append(Standby())  # noqa: PERF401 - each standby must find the earlier ones in the list
+            _idle.append(_fork_standby())  # noqa: PERF401 - each standby must find the earlier ones in the list
+
+
+def _fork_standby() -> Standby:
+    connection, childs_end = socket.socketpair()
+    with childs_end:
+        if (pid := os.fork()) == 0:
+            run_standby(childs_end)
+    return Standby(pid, connection)
 
 
 def take_standby() -> Standby | None:
@@ -151,7 +170,7 @@ def release_standbys() -> None:
         _idle.pop().release()
 
 
-def _run_standby(connection: socket.socket) -> NoReturn:
+def run_standby(connection: socket.socket) -> NoReturn:
     """In a standby: wait for a command and run it. Never return, because the callers' cleanup belongs to the parent."""
     status = 1
     try:
@@ -204,8 +223,7 @@ def _receive_command(connection: socket.socket) -> ModuleCommand | None:
         os.close(descriptor)
     sys.stdin = os.fdopen(0, closefd=False)
     sys.stdout, sys.stderr = (os.fdopen(n, "w", 1, errors="backslashreplace", closefd=False) for n in (1, 2))
-    os.environ.clear()
-    os.environ.update(command.environment)
+    _take_surroundings(command)
     for name, parameter in MALLOPT_PARAMETERS.items():
         with contextlib.suppress(KeyError, ValueError, AttributeError):  # it is not set, or this is not glibc
             ctypes.CDLL(None).mallopt(parameter, int(os.environ[name]))
@@ -213,3 +231,21 @@ def _receive_command(connection: socket.socket) -> ModuleCommand | None:
     setproctitle(" ".join(sys.argv))
     sys.modules.pop(command.module if command.module != "rapid" else "", None)  # runpy warns about an imported module
     return command
+
+
+def _take_surroundings(command: ModuleCommand) -> None:
+    """Take a command's environment and folder, with all that a new interpreter would have derived from them."""
+    former_path = _read_python_path()
+    if command.folder:
+        os.chdir(command.folder)
+    os.environ.clear()
+    os.environ.update(command.environment)
+    time.tzset()
+    tempfile.tempdir = None
+    if (path := _read_python_path()) != former_path:
+        sys.path[:] = [*path, *(folder for folder in sys.path if folder not in former_path)]
+
+
+def _read_python_path() -> list[str]:
+    folders = filter(None, os.environ.get("PYTHONPATH", "").split(os.pathsep))
+    return [os.path.abspath(folder) for folder in folders]  # noqa: PTH100 - as in `sys.path`, where links are not resolved
