@@ -32,7 +32,7 @@ import os
 import re
 
 from earlier_commit import ROOT, list_versions
-from ordinary_frames import measure_command, write_frames
+from ordinary_frames import measure_judge_command, write_frames
 
 RAPID = [sys.executable, "-m", "rapid"]
 TIMEOUT_S = 600.0
@@ -43,7 +43,7 @@ VERDICT_ON_STARS = re.compile(r"\d{6} .*(FWHM|Focus sweep)")
 
 def measure_judge(raws: Path, env: Mapping[str, str]) -> str:
     """Return the times of `rapid judge`."""
-    cost = measure_command([*RAPID, "judge", raws], folder=raws.parent, env=env)
+    cost = measure_judge_command([*RAPID, "judge", raws], folder=raws.parent, env=env, is_strict=True)
     return f"{cost.wall_s:7.1f} {cost.cpu_s:7.1f}"
 
 

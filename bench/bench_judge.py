@@ -9,8 +9,10 @@ The peers are Debian's ``source-extractor`` and ``astap-cli``. They start anew f
 a series. Source Extractor runs without a filter, detects at 5 sigma, and reports position, flux, FWHM and ellipticity.
 A ratio is a peer's CPU time divided by ours.
 
-``kinds`` gives the cost of one more frame of 10 Mpx, from runs on 4 and on 16 of them. ``repeat`` judges 24 calibrations
+``kinds`` gives the cost of one more frame of 10 Mpx, from runs on 4 and on 16 of them, and ``nebula`` that of a plain
+field and of a nebula of 4 Mpx. ``repeat`` judges 24 calibrations
 and 8 frames of 4 Mpx twice. Every run but the repeat starts with an empty cache, and fills it. There is one worker.
+The benchmark fails unless this version grades every frame Good.
 """
 
 import argparse
@@ -30,7 +32,7 @@ from typing import NamedTuple
 sys.path.insert(0, str(Path(__file__).parent))
 
 from earlier_commit import JUDGE_CACHE_VARIABLE, list_versions
-from ordinary_frames import Cost, measure_command
+from ordinary_frames import Cost, measure_command, measure_judge_command
 from varied_frames import write_frames
 
 
@@ -91,7 +93,7 @@ class Bench:
         environment = {name: value for name, value in self._versions[version].items() if name != JUDGE_CACHE_VARIABLE}
         environment |= {"XDG_CACHE_HOME": str(self._folder / "cache"), "NUMBA_CACHE_DIR": self._kernels}
         command = [sys.executable, "-m", "rapid", "judge", *paths, "--workers", "1"]
-        return measure_command(command, folder=self._folder, env=environment)
+        return measure_judge_command(command, folder=self._folder, env=environment, is_strict=version == "this")
 
     def measure_peer(self, program: str, paths: Sequence[Path]) -> float:
         """Return a peer's mean CPU time per frame."""
@@ -116,10 +118,10 @@ class Bench:
             figures += [f"ratio of {program} {peer_s / frame_s:.2f}" for program, peer_s in peers_s.items()]
             print(f"{version}: {name}, {', '.join(figures)}", flush=True)
 
-    def measure_kinds(self) -> None:
+    def measure_kinds(self, kinds: Sequence[str], shape: tuple[int, int]) -> None:
         """Print the cost of a frame of each kind, and that of one decompression."""
-        for kind in KINDS:
-            paths = self.write(Series((2600, 3900), 16, kind))
+        for kind in kinds:
+            paths = self.write(Series(shape, 16, kind))
             few = paths[: max(len(paths) // 4, 1)]
             for version in self._versions:
                 extra_s = self.judge(version, paths).cpu_s - self.judge(version, few).cpu_s
@@ -144,7 +146,7 @@ class Bench:
 def main() -> None:
     """Run the benchmark."""
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("tasks", nargs="+", choices=(*COMPARED_SERIES, "kinds", "repeat"))
+    parser.add_argument("tasks", nargs="+", choices=(*COMPARED_SERIES, "kinds", "nebula", "repeat"))
     parser.add_argument("--beside", metavar="COMMIT", help="measure this commit too")
     parser.add_argument("--shrink", type=int, default=1, help="divisor of the sides and the numbers of the frames")
     arguments = parser.parse_args()
@@ -156,7 +158,9 @@ def main() -> None:
 
         for task in arguments.tasks:
             if task == "kinds":
-                bench.measure_kinds()
+                bench.measure_kinds(KINDS, (2600, 3900))
+            elif task == "nebula":
+                bench.measure_kinds(("plain", "nebula"), (1600, 2500))
             elif task == "repeat":
                 bench.measure_repeat()
             else:

@@ -1,6 +1,7 @@
 """Write plain 16-bit frames of a small telescope for the benchmarks, and measure the cost of a command."""
 
 import os
+import re
 import subprocess
 import sys
 import time
@@ -75,3 +76,15 @@ def measure_command(command: Sequence[object], *, folder: Path, env: Mapping[str
     if process.returncode:
         sys.exit(f"{command[0]} failed:\n{log_path.read_text(errors='replace')[-2000:]}")
     return Cost(time.monotonic() - begin_s, usage.ru_utime + usage.ru_stime, usage.ru_maxrss / 1024)
+
+
+def measure_judge_command(command: Sequence[object], *, folder: Path, env: Mapping[str, str], is_strict: bool) -> Cost:
+    """Run `rapid judge` on flawless frames. Unless all of the sky are Good, exit, or warn if it is not ``is_strict``."""
+    cost = measure_command(command, folder=folder, env=env)
+    counts = re.search(r"^(\d+) sky exposures?: ([^;\n]*)", (folder / "command.log").read_text(), re.MULTILINE)
+    if counts is None or counts[2] != f"{counts[1]} Good":
+        problem = f"The grades are wrong, so the time means little: {counts[0] if counts else 'there are none'}."
+        if is_strict:
+            sys.exit(problem)
+        print(problem, flush=True)
+    return cost
