@@ -17,6 +17,7 @@ from payloads.combine.contamination import measure_lit_patch
 from payloads.isr.colours import make_grey
 from payloads.mask import NOT_FOR_STATISTICS
 from payloads.plugin import Frame, Metric, PayloadConfig
+from payloads.quality.spectra import looks_like_spectrum
 from payloads.quantiles import median
 from rapid.definitions.exposure.models import ImageType
 
@@ -44,7 +45,7 @@ class CalibrationStatistics:
     * flat: ``flat_level_e``, ``flat_scatter`` (stdev over mean), ``flat_noise_over_expected`` (stdev over that of the
       light and the read noise together; the pixels' unequal response adds to it); detector ``flat_level_e``,
       ``flat_scatter`` and ``flat_noise_over_expected`` (median over the amps), ``flat_amp_scatter`` (scatter of the
-      amps' means as a fraction of their mean).
+      amps' means as a fraction of their mean), and ``shows_spectrum`` if it has the lines of a spectrograph.
 
     For verification it adds the residuals after correction with the certified calib of the same kind
     (`payloads.calib_stats.residuals`).
@@ -115,6 +116,10 @@ class CalibrationStatistics:
         for name, amp_metrics in metrics_by_amp.items():
             frame.amps.setdefault(name, {}).update(amp_metrics)
         frame.metrics.update(_detector_metrics(frame.info.image_type, metrics_by_amp, image.size))
+
+        # Only a camera with one detector can be a spectrograph without saying so.
+        if frame.info.image_type is ImageType.FLAT and len(frame.camera.detectors) == 1 and looks_like_spectrum(image):
+            frame.metrics["shows_spectrum"] = 1
 
         noise_e = frame.metrics["stdev_e"]
         if frame.info.image_type is ImageType.DARK and isinstance(noise_e, float) and noise_e:

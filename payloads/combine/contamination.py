@@ -30,6 +30,8 @@ N_BAND_ROWS = 512
 """Number of rows in which stars are searched at a time. The filters of a whole CCD would take 200 MB."""
 MIN_RESPONSE = 0.3
 """Response below which a part of a flat is too dark to search for stars."""
+MAX_ROW_VARIATION = 0.25
+"""Variation along the rows, relative to that of the whole image, below which a pattern follows the rows."""
 
 
 def measure_uneven_light(dark: NDArray[np.float32]) -> float:
@@ -50,14 +52,15 @@ def measure_uneven_light(dark: NDArray[np.float32]) -> float:
 def measure_lit_patch(dark: NDArray[np.float32]) -> float:
     """Return the height of a patch of light within a dark, in its unit. The dark may include the bias.
 
-    Smooth gradients of the bias and the dark current do not count, nor does a glow that is brightest at the edge.
+    Smooth gradients of the bias and the dark current do not count, nor does a glow that is brightest at the edge, nor a
+    level that whole rows share, which is from the readout.
 
     Examples
     --------
     >>> y, x = np.mgrid[:480, :640].astype(np.float32)
     >>> patch, glow = 30 * (np.hypot(x - 300, y - 200) < 100), 300 * np.exp(-np.hypot(x, y) / 100)
-    >>> [measure_lit_patch(500 + 0.1 * x + light) > 20 for light in (patch, glow)]
-    [True, False]
+    >>> [measure_lit_patch(500 + 0.1 * x + light) > 20 for light in (patch, glow, 300 * (y < 380))]
+    [True, False, False]
     """
     levels = _measure_cells(dark)
     if min(dark.shape) < 10 * N_CELLS or not np.isfinite(levels).all():  # Smaller cells show mostly noise.
@@ -70,7 +73,8 @@ def measure_lit_patch(dark: NDArray[np.float32]) -> float:
         levels - (columns @ np.linalg.lstsq(columns, levels.ravel(), rcond=None)[0]).reshape(levels.shape)
         for columns in (terms[:, :3], terms)
     )
-    if 2 * above_plane[inner].max() < above_plane.max():
+    is_in_whole_rows = np.ptp(above_quadric, axis=1).max() < MAX_ROW_VARIATION * np.ptp(above_quadric)
+    if is_in_whole_rows or 2 * above_plane[inner].max() < above_plane.max():
         return 0.0
     return float(above_quadric[inner].max() - np.percentile(above_quadric[inner], 25))
 

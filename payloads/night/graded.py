@@ -76,11 +76,16 @@ def _convert_to_one_binning(
     return converted
 
 
+def get_star_shape(exposure: NightExposure, metric: str) -> float | None:
+    """Return a metric of the shape of an exposure's stars; None if its verdict does not take the sources for stars."""
+    return None if exposure.verdict and exposure.verdict.lacks_fwhm else get_number(exposure.metrics, metric)
+
+
 def measured_fwhm(exposure: NightExposure, *, has_pixel_scale: bool) -> float | None:
     """Return an exposure's FWHM in arcseconds, or in pixels if the camera's pixel scale is unknown."""
     if has_pixel_scale:
-        return get_number(exposure.metrics, "psf_fwhm_arcsec_median")
-    sigma_px = get_number(exposure.metrics, "psf_sigma_px_median")
+        return get_star_shape(exposure, "psf_fwhm_arcsec_median")
+    sigma_px = get_star_shape(exposure, "psf_sigma_px_median")
     return sigma_px and SIGMA_TO_FWHM * sigma_px
 
 
@@ -110,7 +115,7 @@ def describe_exposure(
         reason=night.explain_grade(exposure),
         fwhm=fwhm,
         fwhm_limit=fwhm_check.limit * fwhm / fwhm_check.value if fwhm and fwhm_check and fwhm_check.value else None,
-        ellipticity=get_number(exposure.metrics, "psf_e_median"),
+        ellipticity=get_star_shape(exposure, "psf_e_median"),
         ellipticity_limit=ellipticity_check.limit if ellipticity_check else None,
         transparency=measured_transparency(exposure),
         transparency_limit=transparency_check.limit if transparency_check else None,

@@ -160,7 +160,10 @@ def measure_gain(flats: Sequence[FitsStructure], biases: Sequence[FitsStructure]
     ):
         return None
     flux_ratio = float(np.nansum(first_flat) / np.nansum(second_flat))
-    difference_statistics = kernels.clipped_statistics((first_flat - flux_ratio * second_flat).ravel())
+    # Behind a rolling shutter, a lamp that flickers gives each row its own light, which is not noise.
+    first_rows, second_rows = (np.nansum(flat, axis=1, keepdims=True) for flat in (first_flat, second_flat))
+    row_ratios = np.divide(first_rows, second_rows, out=np.full_like(first_rows, flux_ratio), where=second_rows > 0)
+    difference_statistics = kernels.clipped_statistics((first_flat - row_ratios * second_flat).ravel())
     read_variance = (1.0 + flux_ratio**2) * bias_statistics[2] ** 2
     if difference_statistics is None or difference_statistics[2] ** 2 <= MIN_VARIANCE_RATIO * read_variance:
         return None

@@ -58,6 +58,12 @@ def judge_verification(
     finding, action, test = (get_text(metrics, f"verify_{name}") for name in ("finding", "action", "cause"))
     if purpose.is_experiment:
         return judge_experiment(f"a {purpose.value.replace('_', ' ')}", finding)
+    if test.partition(" ")[0] == "LEVEL" and metrics.get(
+        "shows_spectrum_median"
+    ):  # Most pixels of an arc are meant to be dark.
+        not_measured = NotMeasured(code="verification", what="Verification", why="its tests are for evenly lit flats")
+        reason = "This is an arc or a spectrum, although its type is flat."
+        return Verdict(judgement=Judgement.CANNOT_TELL, reason=reason, not_measured=(not_measured,))
     if judgement is Judgement.CANNOT_TELL:
         not_measured = NotMeasured(code="verification", what="Verification", why="a required test had no value")
         reason = "The verification is incomplete." + (f" {finding}." if finding else "")

@@ -1,4 +1,4 @@
-"""Decide for each series what its images show: stars, spectra, or an object that the telescope follows.
+"""Decide for each series what its images show: stars, spectra, flats, or an object that the telescope follows.
 
 One image only casts a vote. Thick cloud leaves nothing but the pattern of the sensor, which can look like a spectrum, and
 the lines of an arc can look like doubled stars. An exposure that departs from its series has lost something, and is graded
@@ -10,6 +10,7 @@ from collections.abc import Callable, Hashable, Sequence
 from enum import Enum, auto
 from typing import NamedTuple
 
+from payloads.quality.area_grid import MIN_SCENERY_FRACTION
 from payloads.verdict.estimators import MIN_BASELINE_EXPOSURES
 from payloads.verdict.features.models import Features
 from payloads.verdict.identity_cache import cache_by_identity
@@ -20,13 +21,22 @@ FEW_SOURCES = 12
 """Number of sources that dust, hot pixels or the pieces of a spectrum can give."""
 MAX_ROUND_ELLIPTICITY = 0.35
 """Ellipticity up to which sources cannot be the lines of a spectrum."""
+FLAT_LEVEL_E, FLAT_SIGNAL_TO_NOISE = 4000.0, 20.0
+"""Minimum level of a flat, absolute and relative to the scatter of its pixels."""
+MAX_FLAT_DETECTIONS = 30
+"""Number of detections per CCD above which an image shows more than the dust and defects of a flat."""
 
 
 class ImageKind(Enum):
-    """What the images of a series show."""
+    """What the images of a series show.
+
+    A series ``AMONG_SPECTRA`` is from a spectrograph, but has no recognised spectrum itself. It may show faint lines.
+    """
 
     STARS = auto()
     SPECTRA = auto()
+    AMONG_SPECTRA = auto()
+    FLATS = auto()
     TRACKED_OBJECT = auto()
 
 
@@ -37,6 +47,7 @@ class _Vote(Enum):
     MISSHAPEN_STARS = auto()
     SOURCE_AMONG_TRAILS = auto()
     SPECTRUM = auto()
+    FLAT = auto()
     TOO_LITTLE = auto()
 
 
@@ -46,6 +57,7 @@ class _Ballot(NamedTuple):
     vote: _Vote
     series: Hashable
     setup: Hashable
+    night: int
 
 
 def _has_round_stars(record: Features) -> bool:
@@ -54,12 +66,27 @@ def _has_round_stars(record: Features) -> bool:
     return record.has_certain_stars and not (is_elongated or has_rings(record))
 
 
+def is_lit_like_flat(record: Features) -> bool:
+    """Return whether an image is as bright as a flat."""
+    sky = record.background
+    return sky is not None and sky.level_e >= max(FLAT_LEVEL_E, FLAT_SIGNAL_TO_NOISE * (sky.noise_e or 0.0))
+
+
+def _is_smooth(record: Features) -> bool:
+    if (sources := record.sources) is None or sources.n_stars or sources.extended_fraction >= MIN_SCENERY_FRACTION:
+        return False
+    has_shapes = max(sources.ring_fraction, sources.trail_fraction, sources.displaced_fraction) > 0
+    return not has_shapes and sources.n_sources <= MAX_FLAT_DETECTIONS * record.electronics.n_results
+
+
 def _vote(record: Features) -> _Vote:
     psf, sources = record.psf, record.sources
     if record.is_spectrum and record.spectrum is None:
         return _Vote.SPECTRUM
     if sources is None or record.spectrum is not None:  # If its pipeline measures spectra, there is nothing to decide.
         return _Vote.TOO_LITTLE
+    if is_lit_like_flat(record) and _is_smooth(record):
+        return _Vote.FLAT
     if has_trails(record):
         return _Vote.SOURCE_AMONG_TRAILS if sources.n_untrailed else _Vote.MISSHAPEN_STARS
 
@@ -72,17 +99,26 @@ def _vote(record: Features) -> _Vote:
 @cache_by_identity
 def _read_ballot(record: Features) -> _Ballot:
     setup = record.day_obs, record.setup.configuration
-    return _Ballot(_vote(record), (setup, record.setup.target, record.setup.exposure_time_s), setup)
+    return _Ballot(_vote(record), (setup, record.setup.target, record.setup.exposure_time_s), setup, record.day_obs)
 
 
 def _count_votes(ballots: Sequence[_Ballot], key: Callable[[_Ballot], Hashable]) -> dict[Hashable, Counter[_Vote]]:
     return {name: Counter(ballot.vote for ballot in group) for name, group in group_by(ballots, key).items()}
 
 
-def _elect(series: Counter[_Vote], setup: Counter[_Vote]) -> ImageKind | None:
-    """Return the kind of a series. A spectrograph never shows round stars, so one such vote outweighs the others.
+def _count_stars(votes: Counter[_Vote]) -> int:
+    return votes[_Vote.ROUND_STARS] + votes[_Vote.MISSHAPEN_STARS] + votes[_Vote.SOURCE_AMONG_TRAILS]
 
-    Arcs have their own target and length. So all exposures with the setup decide on a series that is in doubt.
+
+def _has_mostly_spectra(votes: Counter[_Vote]) -> bool:
+    return votes[_Vote.SPECTRUM] >= max(_count_stars(votes), 1)
+
+
+def _elect(series: Counter[_Vote], setup: Counter[_Vote], night: Counter[_Vote]) -> ImageKind | None:
+    """Return the kind of a series. Neither a spectrograph nor a flat shows round stars, so one such vote outweighs all.
+
+    Arcs have their own target and length, and often their own window. So all exposures with the setup decide on a series
+    that is in doubt, and those of the whole night if none of them shows round stars.
     """
     n_tracked = series[_Vote.SOURCE_AMONG_TRAILS]
     if n_tracked >= MIN_BASELINE_EXPOSURES and 2 * n_tracked > series.total():
@@ -90,10 +126,11 @@ def _elect(series: Counter[_Vote], setup: Counter[_Vote]) -> ImageKind | None:
     if series[_Vote.ROUND_STARS]:
         return ImageKind.STARS
 
-    n_stars = setup[_Vote.ROUND_STARS] + setup[_Vote.MISSHAPEN_STARS] + setup[_Vote.SOURCE_AMONG_TRAILS]
-    has_only_spectra = series[_Vote.SPECTRUM] and not series[_Vote.MISSHAPEN_STARS] + n_tracked
-    if has_only_spectra or setup[_Vote.SPECTRUM] >= max(n_stars, 1):
-        return ImageKind.SPECTRA
+    has_only_spectra = series[_Vote.SPECTRUM] and not _count_stars(series)
+    if has_only_spectra or _has_mostly_spectra(setup) or (_has_mostly_spectra(night) and not night[_Vote.ROUND_STARS]):
+        return ImageKind.SPECTRA if series[_Vote.SPECTRUM] else ImageKind.AMONG_SPECTRA
+    if series[_Vote.FLAT] > _count_stars(series) + series[_Vote.SPECTRUM]:
+        return ImageKind.FLATS
     return ImageKind.STARS if setup[_Vote.ROUND_STARS] or series[_Vote.SPECTRUM] else None
 
 
@@ -102,8 +139,11 @@ def decide_kinds(records: Sequence[Features]) -> list[ImageKind | None]:
     ballots = list(map(_read_ballot, records))
     by_series = _count_votes(ballots, lambda ballot: ballot.series)
     by_setup = _count_votes(ballots, lambda ballot: ballot.setup)
-    setups = {ballot.series: ballot.setup for ballot in ballots}
-    kinds = {series: _elect(by_series[series], by_setup[setup]) for series, setup in setups.items()}
+    by_night = _count_votes(ballots, lambda ballot: ballot.night)
+    kinds = {
+        series: _elect(by_series[series], by_setup[ballot.setup], by_night[ballot.night])
+        for series, ballot in {ballot.series: ballot for ballot in ballots}.items()
+    }
     return [kinds[ballot.series] for ballot in ballots]
 
 
@@ -113,6 +153,8 @@ def conform_to_kind(record: Features, kind: ImageKind | None) -> Features:
         return record
     if kind is ImageKind.SPECTRA and (record.is_spectrum or not _has_round_stars(record)):
         return _as_spectrum(record)
+    if kind is ImageKind.AMONG_SPECTRA and not _has_round_stars(record):
+        return _as_unmeasured(record)
     if kind is ImageKind.TRACKED_OBJECT:
         return _as_tracked_object(record)
     return _as_stars(record) if record.is_spectrum else record
@@ -130,9 +172,14 @@ def _as_tracked_object(record: Features) -> Features:
 
 
 @cache_by_identity
+def _as_unmeasured(record: Features) -> Features:
+    """Return a record of a spectrograph without what was measured as if on a field of stars."""
+    unmeasured = dict.fromkeys(("psf", "photometry", "background", "sources"))
+    return record.model_copy(update={**unmeasured, "is_spectrum": True, "regions": {}})
+
+
+@cache_by_identity
 def _as_spectrum(record: Features) -> Features:
-    """Return a record without what was measured as if on a field of stars. A blank one keeps its lack of sources."""
+    """Return a record of a series of spectra. A blank one has lost its spectrum, so it keeps its lack of sources."""
     is_blank = record.sources is not None and record.sources.is_blank and not record.is_spectrum
-    unmeasured = dict.fromkeys(("psf", "photometry", "background"))
-    sources = record.sources if is_blank else None
-    return record.model_copy(update={**unmeasured, "is_spectrum": True, "sources": sources, "regions": {}})
+    return _as_unmeasured(record).model_copy(update={"sources": record.sources if is_blank else None})

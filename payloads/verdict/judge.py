@@ -40,10 +40,17 @@ NO_PIXEL_SCALE = NotMeasured(
 
 
 class Assessment(NamedTuple):
-    """A verdict, and the values of the quantities that an observer can limit, whether they have a limit or not."""
+    """A verdict, and the values of the quantities that an observer can limit, whether they have a limit or not.
+
+    Attributes
+    ----------
+    is_flux_uncertain
+        Whether it has no transparency because the fluxes scatter too much, and not for lack of a comparison.
+    """
 
     verdict: Verdict
     values: Mapping[LimitedQuantity, float]
+    is_flux_uncertain: bool = False
 
 
 class Judge(NamedTuple):
@@ -119,7 +126,8 @@ def assess_features(
     declared = [*on_metrics, *(name for name, entry in signals.requirements.items() if entry.is_declared)]
     fwhm = as_finite_float(signals.blur.fwhm * features.setup.size_factor)
     verdict = decide_verdict(checks, causes, fwhm_arcsec=fwhm, not_measured=unmeasured, declared=declared)
-    return Assessment(doubt_stale_card(verdict, features).withhold_early_advice(), values)
+    verdict = doubt_stale_card(verdict, features).withhold_early_advice()
+    return Assessment(verdict, values, is_flux_uncertain=signals.light.is_too_uncertain)
 
 
 def choose_judge(summary: SummaryLike, camera: Camera) -> Judge:

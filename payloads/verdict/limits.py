@@ -312,7 +312,6 @@ def _explain_missing_psf(signals: Signals) -> str:
 
 
 def _explain_missing_flux(signals: Signals) -> str:
-    photometry, level = signals.features.photometry, signals.light.clear_level
-    if photometry is not None and level is not None and photometry.dimming_mag.value > level.value:
+    if signals.light.is_too_uncertain:
         return "the comparison with the clear exposures is too uncertain"
     return signals.features.no_photometry_reason

@@ -29,7 +29,7 @@ class Standing(IntEnum):
 
 def weigh_finding(kind: CauseKind, finding: Finding, signals: Signals) -> Standing:
     """Return what may be said of a finding. One that explains a missed requirement is reported in any case."""
-    if not finding.is_significant:
+    if not finding.stands_out(signals):
         return Standing.ORDINARY
     if finding.loss is None or kind.spec.is_always_reported:
         return Standing.ACTION
@@ -40,6 +40,7 @@ def weigh_finding(kind: CauseKind, finding: Finding, signals: Signals) -> Standi
         return Standing.ORDINARY
 
     is_certain = thresholds.is_significant(excess, ACTION_EVIDENCE_FACTOR * error)
+    is_certain &= finding.stands_out(signals, margin=ACTION_EVIDENCE_FACTOR)
     is_worth_it = loss >= ACTION_LOSS_FACTOR * thresholds.min_loss or finding.has_free_remedy
     return Standing.ACTION if is_certain and is_worth_it else Standing.NOTE
 

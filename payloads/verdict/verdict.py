@@ -226,6 +226,11 @@ class Verdict(FrozenModel):
         return notes
 
     @property
+    def lacks_fwhm(self) -> bool:
+        """Whether it has no FWHM. The metrics may still have the shapes of sources that it does not take for stars."""
+        return any(entry.code == LimitedQuantity.IMAGE_QUALITY for entry in self.not_measured)
+
+    @property
     def is_provisional(self) -> bool:
         """Whether some CCDs are late or still being processed, so that a later summary will judge again."""
         return any(unmeasured.code == UnmeasuredCode.PENDING_DETECTORS for unmeasured in self.not_measured)

@@ -320,6 +320,7 @@ metrics:
   assumed_scale: {title: Assumed scale of the pixels, unit: "", decimals: 0, description: "Factor that converts a file's fractions of the full range, or its rates, to counts."}
   is_sky_level_unknown: {title: Sky level unknown, description: "Present if another program has left a level below three times the noise."}
   zero_px_fraction: {title: Pixels at zero, unit: "", decimals: 3, description: "Fraction of a bias's pixels that the converter has cut off at zero."}
+  shows_spectrum: {title: Shows a spectrum, decimals: 0, description: "Present if an exposure whose type is flat shows the lines of an arc, or a spectrum."}
   lit_patch_sigma: {title: Lit patch, unit: "", decimals: 1, description: "Height of a patch of light within a dark, in units of a pixel's noise."}
   sky_crowding: {title: Crowding, decimals: 1, description: "Variance of the background relative to that from pixel to pixel, if faint stars or other structure clearly raise it."}
   speckled_fraction: {title: Speckled pixels, decimals: 3, description: "Fraction of the pixels that are bright on their own, such as warm pixels, if there are many."}

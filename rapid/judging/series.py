@@ -72,13 +72,14 @@ class SeriesJudge:
             name = ("verdict", summary.exposure, summary.pipeline, with_hindsight)
             return (self._memo or Memo()).call(name, assess_features, features, history, self._requirements, metrics)
 
-        verdict, values = compare(with_hindsight=self._with_hindsight)
+        assessment = compare(with_hindsight=self._with_hindsight)
+        verdict = assessment.verdict
         if self._with_hindsight and list_warnings(verdict):
             verdict = drop_late_warnings(verdict, compare(with_hindsight=False).verdict)
         verdict = self._follow(verdict, features.setup.begin) or verdict
         if features.photometry and features.photometry.placement:
             verdict = verdict.model_copy(update={"placement": features.photometry.placement})
-        return Assessment(verdict, values)
+        return assessment._replace(verdict=verdict)
 
     def judge_without_features(self, summary: ExposureSummary, camera: Camera) -> Verdict | None:
         """Return the verdict on the next exposure, which is a calibration; None for wavefront sensors or guiders."""

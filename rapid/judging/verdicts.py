@@ -263,7 +263,7 @@ def revise_verdicts(
     for summary, revised in _judge_night(
         kept, results, requirements, camera, trial=trial, without=without, memo=memo or Memo()
     ):
-        if revised is not None and not _has_lost_comparison(revised.verdict, summary.verdict):
+        if revised is not None and not _has_lost_comparison(revised, summary.verdict):
             yield summary, revised
 
 
@@ -279,11 +279,12 @@ def _find_position(summary: ExposureSummary) -> tuple[int, int]:
     return get_clock_epoch(summary.info), summary.exposure
 
 
-def _has_lost_comparison(revised: Verdict, stored: Verdict | None) -> bool:
+def _has_lost_comparison(assessment: Assessment, stored: Verdict | None) -> bool:
     """Return whether a verdict lacks a comparison that the stored one had, and has found nothing worse in return.
 
     This happens if observers have since flagged the exposures that it was compared with, or if they arrived in another order.
     """
+    revised = assessment.verdict
     if stored is None or SEVERITY.index(revised.judgement) > SEVERITY.index(stored.judgement):
         return False
     missing_now, missing_then = ({entry.code for entry in verdict.not_measured} for verdict in (revised, stored))
@@ -291,7 +292,9 @@ def _has_lost_comparison(revised: Verdict, stored: Verdict | None) -> bool:
 
     # The lack of fluxes to compare cannot have improved a grade that was due only to the shapes of the stars.
     groups = {cause.kind.spec.group for cause in stored.causes_to_correct}
-    if revised.judgement is not stored.judgement and groups and groups <= SHAPE_GROUPS:
+    was_due_to_shapes = revised.judgement is not stored.judgement and groups and groups <= SHAPE_GROUPS
+    # If the whole series shows that the fluxes scatter, hindsight knows more than the stored verdict did.
+    if was_due_to_shapes or assessment.is_flux_uncertain:
         lost -= {UnmeasuredCode.TRANSPARENCY}
     return bool(lost)
 
@@ -342,10 +345,11 @@ def _judge_night(
         revised = None
         try:
             if features := series.store.get(summary):
-                verdict, values = series.assess(summary, features, unit_factors.get(summary.exposure))
+                assessment = series.assess(summary, features, unit_factors.get(summary.exposure))
                 name = ("limitable", summary.exposure, summary.pipeline)
                 limitable = memo.call(name, _list_limitable, features.setup, requirements)
-                revised = Assessment(verdict, {name: value for name, value in values.items() if name in limitable})
+                values = {name: value for name, value in assessment.values.items() if name in limitable}
+                revised = assessment._replace(values=values)
         except StoreError:
             raise
         except Exception:  # One record with unforeseen values keeps its first verdict, and the others go on.

@@ -11,7 +11,7 @@ from payloads.verdict.requirements import load_requirements
 from payloads.verdict.verdict import Verdict
 from rapid.definitions.camera.store import load_camera
 from rapid.judging.series import SeriesJudge
-from rapid.judging.verdicts import judge_summary, judge_with_hindsight
+from rapid.judging.verdicts import judge_summary, judge_with_hindsight, revise_verdicts
 from rapid.stores.results.models import ExposureSummary
 from rapid.stores.results.store import ResultsStore, open_results
 from tests.support.records import make_summary
@@ -64,12 +64,18 @@ def make_summary_of(record: Features) -> ExposureSummary:
     return make_summary(camera=record.setup.camera, day_obs=record.day_obs).model_copy(update=fields)
 
 
-def judge_series(records: Sequence[Features]) -> tuple[list[Verdict], list[Verdict]]:
-    """Return the live verdicts on the records of one camera, oldest first, and those with hindsight."""
+def judge_series(records: Sequence[Features], *, as_shown: bool = False) -> tuple[list[Verdict], list[Verdict]]:
+    """Return the live verdicts on the records of one camera, oldest first, and those with hindsight.
+
+    With ``as_shown``, a live verdict stands where a report would keep it.
+    """
     summaries, camera = list(map(make_summary_of, records)), load_camera("LATISS")
     with contextlib.closing(open_results(":memory:")) as results:
         for summary, record in zip(summaries, records, strict=True):
             summary.verdict = judge_summary(summary, results, features=record, camera=camera)
             results.put_summary(summary)
         revised = [verdict for _, verdict in judge_with_hindsight(summaries, results)]
+        if as_shown:
+            shown = {summary.exposure: new.verdict for summary, new in revise_verdicts(summaries, results)}
+            revised = [shown.get(summary.exposure, summary.verdict) for summary in summaries]
     return [summary.verdict for summary in summaries], revised

@@ -73,8 +73,7 @@ def _find_unexplained_light(signals: Signals) -> Finding | None:
     excess, unexplained, error = signals.sky.unexplained
     if not unexplained > 0 or (_is_cloudy(signals) and math.exp(unexplained) < MAX_LIT_CLOUD_RATIO):
         return None
-    is_significant = signals.thresholds.is_significant(unexplained, error)
-    return replace(_describe_brightness("unexplained", math.exp(excess)), is_significant=is_significant)
+    return replace(_describe_brightness("unexplained", math.exp(excess)), sigma=unexplained / error)
 
 
 def _find_sudden_light(signals: Signals) -> Finding | None:
@@ -88,15 +87,15 @@ def _find_sudden_light(signals: Signals) -> Finding | None:
     # Where read noise dominates, or the level includes a bias, the noise gives the loss and the level does not.
     level_ratio = max(signals.sky.level_ratio, 1.0)
     ratio, is_cloudy = max(level_ratio, 1.0 / signals.factors[Factor.SKY]), _is_cloudy(signals)
-    stands_out = signals.thresholds.is_significant(math.log(level_ratio), BACKGROUND_SCATTER) or loss > 0.5
-    is_significant = stands_out and not (is_cloudy and ratio < MAX_LIT_CLOUD_RATIO)
+    sigma = math.log(ratio if loss > 0.5 else level_ratio) / BACKGROUND_SCATTER
+    is_significant = not (is_cloudy and ratio < MAX_LIT_CLOUD_RATIO)
 
     variant = "sudden"
     if is_cloudy:
         variant = "lit_cloud"
     elif level_ratio > MAX_GOOD_LEVEL_RATIO and signals.thresholds.min_loss < loss < 0.5:
         variant = "sudden" if Factor.SKY in signals.excused else "flooded"
-    return replace(_describe_brightness(variant, ratio), loss=loss, is_significant=is_significant)
+    return replace(_describe_brightness(variant, ratio), loss=loss, sigma=sigma, is_significant=is_significant)
 
 
 @rule(CauseKind.BRIGHT_SKY)
@@ -105,7 +104,7 @@ def find_bright_sky(signals: Signals) -> Finding | None:
     if signals.light.is_hidden_by_cloud:
         return None
     findings = filter(None, (_find_unexplained_light(signals), _find_sudden_light(signals)))
-    return max(findings, key=lambda finding: finding.is_significant, default=None)
+    return max(findings, key=lambda finding: finding.stands_out(signals), default=None)
 
 
 @rule(CauseKind.STRAY_LIGHT)
@@ -115,7 +114,7 @@ def find_stray_light(signals: Signals) -> Finding | None:
         return None
     gradient = signals.features.background and signals.features.background.gradient
     is_uneven = gradient and gradient.value > max(MIN_GRADIENT, 3 * gradient.error)
-    if gradient and is_uneven and (light := _find_unexplained_light(signals)) and light.is_significant:
+    if gradient and is_uneven and (light := _find_unexplained_light(signals)) and light.stands_out(signals):
         evidence = make_evidence("Change across the field", 100 * gradient.value, 100 * gradient.error, "%", digits=0)
         return light.as_variant("gradient", evidence)
     if (finding := find_region(signals, RegionKind.GLOW, "new")) is None:

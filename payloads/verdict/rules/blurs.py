@@ -31,9 +31,18 @@ def find_excess_blur(signals: Signals, quantity: BaselineQuantity, variant: str)
     """Return the contribution of a motion, a tilt or aberrations, with the part of its loss that is above the baseline."""
     if (budget := signals.blur.budget) is None or (blur := getattr(budget, quantity.name.lower())) is None:
         return None
-    finding, excess = describe_contribution(variant, budget, blur), signals.blur.measure_excess(quantity, blur)
+    finding = describe_contribution(variant, budget, blur)
+    return keep_excess(signals, finding, signals.blur.measure_excess(quantity, blur))
+
+
+def keep_excess(signals: Signals, finding: Finding, excess: Estimate | None) -> Finding:
+    """Return the finding for a contribution to the FWHM, with only that part of its loss which is above the usual one."""
+    if excess is not None:
+        of_excess = replace(finding, loss=excess.value, sigma=excess.value / excess.error)
+        if of_excess.stands_out(signals):
+            return of_excess
     # An ordinary contribution is a part of the usual FWHM, so it has no share of the loss.
-    return replace(finding, is_significant=False, factors=()) if excess is None else replace(finding, loss=excess)
+    return replace(finding, is_significant=False, factors=())
 
 
 def describe_widening(signals: Signals, variant: str, *evidence: Evidence) -> Finding:
@@ -46,4 +55,4 @@ def describe_widening(signals: Signals, variant: str, *evidence: Evidence) -> Fi
     evidence = (make_evidence(f"FWHM relative to {reference}", ratio, ratio * growth.error), *evidence)
     loss, size = (blur.added_blur / blur.fwhm) ** 2, Estimate(value=blur.added_blur)
     finding = describe_blur(variant, loss, *evidence, size=size, growth=ratio - 1.0, reference=reference)
-    return replace(finding, is_significant=growth.is_significant)
+    return replace(finding, sigma=growth.sigma)

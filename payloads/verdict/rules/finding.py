@@ -26,6 +26,9 @@ class Finding:
         whether the cause is worth reporting, and what share of the graded loss is shown with it.
     factors
         The kinds of graded loss that it explains.
+    sigma
+        How far the measured quantity is above its usual value, in units of its uncertainty and its usual scatter. Give
+        it if the loss is derived from such a comparison, and has no ``loss_error``.
     is_significant
         False if the rule knows it to be ordinary, whatever its loss. It is then only reported to explain a missed limit.
         `payloads.verdict.significance` tests all others.
@@ -44,12 +47,17 @@ class Finding:
     loss: float | None = None
     loss_error: float = 0.0
     factors: Sequence[Factor] = ()
+    sigma: float = math.inf
     is_significant: bool = True
     has_free_remedy: bool = False
     size: Estimate | None = None
     unit: str = ""
     place: str = ""
     components: Sequence[str] = ()
+
+    def stands_out(self, signals: Signals, *, margin: float = 1.0) -> bool:
+        """Return whether it is more than an ordinary variation, with a ``margin`` on the evidence that this needs."""
+        return self.is_significant and signals.thresholds.is_significant(self.sigma, margin)
 
     def as_variant(self, variant: str, *evidence: Evidence, **values: object) -> "Finding":
         """Return the finding with another message, and with further evidence and values."""
@@ -90,6 +98,7 @@ def find_region(signals: Signals, kind: RegionKind, variant: str) -> Finding | N
         loss=region.loss.value,
         loss_error=region.loss.error,
         factors=[Factor.AREA],
+        sigma=signals.field.measure_sigma(kind),
         size=Estimate(value=region.extent),
         place=region.place,
         components=region.detectors,

@@ -103,12 +103,13 @@ def _find_new_defocus(signals: Signals) -> Finding | None:
         return None
     evidence = make_evidence("Kurtosis of the PSF", kurtosis.value, kurtosis.error)
     finding = describe_widening(signals, "slight", evidence, make_evidence("Its usual value", kurtosis.usual))
-    if finding.is_significant:
+    if finding.stands_out(signals):
         is_clear = flatter > threshold and (finding.loss or 0.0) >= MIN_SWEEP_LOSS
         return finding.as_variant("flatter") if is_clear else finding
     # Fourth cumulants add under convolution, and that of a Gaussian is zero. This gives the area of a new Gaussian blur.
     loss = 1.0 - math.sqrt(max(1.0 + kurtosis.excess / max(kurtosis.usual - GAUSSIAN_KURTOSIS, 0.1), 0.25))
-    return replace(finding, loss=min(loss, 1.0 - math.exp(-2.0 * (growth.excess + growth.error))), is_significant=True)
+    loss = min(loss, 1.0 - math.exp(-2.0 * (growth.excess + growth.error)))
+    return replace(finding, loss=loss, sigma=max(flatter, (flatter + wider) / math.sqrt(2.0)))
 
 
 def _find_wrong_position(signals: Signals, rings: Finding | None) -> Finding | None:

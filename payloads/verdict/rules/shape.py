@@ -7,7 +7,13 @@ from payloads.verdict.estimators import MAX_GOOD_FWHM_RATIO
 from payloads.verdict.features.groups.regions import RegionKind
 from payloads.verdict.features.groups.stars import BlurBudget
 from payloads.verdict.formatting import axis_ratio
-from payloads.verdict.rules.blurs import describe_blur, describe_contribution, describe_widening, find_excess_blur
+from payloads.verdict.rules.blurs import (
+    describe_blur,
+    describe_contribution,
+    describe_widening,
+    find_excess_blur,
+    keep_excess,
+)
 from payloads.verdict.rules.finding import Finding, find_region, make_evidence, rule
 from payloads.verdict.signals import BaselineQuantity, Signals
 from payloads.verdict.star_shapes import MIN_DISPLACED_FRACTION, measure_displaced_fraction
@@ -50,8 +56,7 @@ def _find_uneven_elongation(signals: Signals, budget: BlurBudget) -> Finding | N
     )
     finding = describe_contribution("uneven", budget, budget.aberrations, *evidence)
     finding = finding.as_variant("uneven", ratio=axis_ratio(ellipticity.value))
-    excess = signals.blur.uneven_excess
-    return replace(finding, is_significant=False, factors=()) if excess is None else replace(finding, loss=excess)
+    return keep_excess(signals, finding, signals.blur.uneven_excess)
 
 
 @rule(CauseKind.ATMOSPHERE)
@@ -85,14 +90,14 @@ def find_wide_stars(signals: Signals) -> Finding | None:
     # Only the region can explain a loss of usable area, so that loss counts for it too.
     loss, unusable = region.loss or 0.0, signals.field.regions[RegionKind.BLURRED].unusable
     is_significant = loss >= signals.blur.ordinary_change or unusable >= signals.thresholds.min_loss
-    if whole_field and (whole_field.is_significant, whole_field.loss or 0.0) >= (is_significant, loss + unusable):
+    if whole_field and (whole_field.stands_out(signals), whole_field.loss or 0.0) >= (is_significant, loss + unusable):
         return whole_field
     return replace(region, is_significant=is_significant)
 
 
 def _is_focus_ruled_out(signals: Signals, wide_stars: Finding) -> bool:
     """Return whether active optics or a sweep have left the stars as wide. Finding the sweeps takes time."""
-    is_notable = wide_stars.is_significant or signals.blur.ratio >= MAX_GOOD_FWHM_RATIO
+    is_notable = wide_stars.stands_out(signals) or signals.blur.ratio >= MAX_GOOD_FWHM_RATIO
     return signals.blur.is_lasting_with_active_optics or (is_notable and signals.focus.is_as_sharp_as_sweep)
 
 

@@ -4,6 +4,7 @@ from payloads.quality.area_grid import MIN_STARS_PER_AREA
 from payloads.verdict.causes import CauseKind
 from payloads.verdict.estimators import MAX_GOOD_FWHM_RATIO
 from payloads.verdict.features.groups.regions import RegionKind
+from payloads.verdict.image_kinds import is_lit_like_flat
 from payloads.verdict.models import Evidence
 from payloads.verdict.rules.finding import Finding, find_region, make_evidence, rule
 from payloads.verdict.signals import BaselineQuantity, Signals
@@ -11,10 +12,6 @@ from payloads.verdict.star_shapes import MIN_DISPLACED_FRACTION, has_flat_tops, 
 
 CLOSED_SKY_RATIO = 0.2
 """Background, relative to a dark sky, below which no sky light arrives."""
-FLAT_LEVEL_E, FLAT_SIGNAL_TO_NOISE = 4000.0, 20.0
-"""Minimum level of a flat, absolute and relative to the scatter of its pixels."""
-MAX_FLAT_DETECTIONS = 30
-"""Number of detections per CCD above which an image shows more than the dust and defects of a flat."""
 MIN_SHAPELESS_SOURCE_RATIO = 0.8
 """Fraction of the usual detections that shows that the stars are there, although none can be measured."""
 MIN_OFFSET_ARCSEC, OFFSET_FRACTION, FAR_OFFSET_FRACTION = 30.0, 0.1, 0.3
@@ -47,15 +44,13 @@ def find_missing_stars(signals: Signals) -> Finding | None:
 
 @rule(CauseKind.LOOKS_LIKE_FLAT)
 def find_flat(signals: Signals) -> Finding | None:
-    """Find a bright, smooth image without stars, at a pointing where none were seen before."""
-    sky, sources, counts = signals.features.background, signals.features.sources, signals.counts
-    if sky is None or sources is None or sources.n_stars or counts.n_usual or sources.n_known:
+    """Find a bright image in a series of flats, at a pointing where no stars were seen before."""
+    features, counts = signals.features, signals.counts
+    sky, sources = features.background, features.sources
+    if sky is None or sources is None or features.has_certain_stars or counts.n_usual or sources.n_known:
         return None
-    is_bright = sky.level_e >= max(FLAT_LEVEL_E, FLAT_SIGNAL_TO_NOISE * (sky.noise_e or 0.0))
-    has_shapes = max(sources.ring_fraction, sources.trail_fraction, sources.displaced_fraction) > 0
-    has_shapes |= counts.has_scenery
-    is_smooth = not has_shapes and sources.n_sources <= MAX_FLAT_DETECTIONS * signals.features.electronics.n_results
-    is_flat = is_bright and is_smooth and counts.has_enough_ccds and not counts.continues_series
+    is_flat = counts.is_in_series_of_flats and is_lit_like_flat(features)
+    is_flat = is_flat and counts.has_enough_ccds and not counts.continues_series
     return _count_stars(signals, "flat", level=sky.level_e) if is_flat else None
 
 

@@ -56,8 +56,8 @@ MIN_OVAL_WIDTH_RATIO = 1.2
 """Width of elongated stars along their short axis, relative to the usual one, that is beyond ordinary seeing."""
 TYPICAL_FRACTION_OF_LIMIT = 0.75
 """Seeing that is assumed to be usual before any is measured, as a fraction of a limit on the FWHM."""
-MAX_USUAL_UNEVEN_LOSS, MIN_UNEVEN_EXCESS = 0.25, 0.2
-"""Fraction of the typical star's area that sound optics can add off the axis, and the smallest growth that is reported."""
+MAX_USUAL_UNEVEN_LOSS, UNEVEN_LOSS_ERROR = 0.25, 0.067
+"""Fraction of the typical star's area that sound optics can add off the axis, and the uncertainty of its growth."""
 
 
 class BlurSignals:
@@ -163,24 +163,26 @@ class BlurSignals:
         usual_sum = sum(max(deviation.usual, 0.0) for deviation in deviations)
         return min(ORDINARY_CHANGE_FACTOR * usual_sum, MAX_ORDINARY_CHANGE)
 
-    def measure_excess(self, quantity: BaselineQuantity, blur: Estimate) -> float | None:
-        """Return the fraction of the PSF's area that a contribution has added to the usual one; None if it is ordinary."""
+    def measure_excess(self, quantity: BaselineQuantity, blur: Estimate) -> Estimate | None:
+        """Return the fraction of the PSF's area that a contribution has added to the usual one; None if a fit can give it."""
         error = 0.0
         if self.budget and not self.is_fitted:  # A fit has already tested its contributions against their errors.
             error = 2 * self.budget.fraction(blur) * blur.error / max(blur.value, 1e-6)
 
         deviation = self._usual.deviation(quantity, error=error)
-        if deviation.is_significant and deviation.excess > self.ordinary_change:
-            return deviation.excess / (1.0 - deviation.usual)
-        return None
+        if not deviation.excess > self.ordinary_change:
+            return None
+        return Estimate(
+            value=deviation.excess / (1.0 - deviation.usual), error=deviation.error / (1.0 - deviation.usual)
+        )
 
     @property
-    def uneven_excess(self) -> float | None:
-        """The fraction of the PSF's area that an uneven field has taken beyond the night's best period; None if ordinary."""
+    def uneven_excess(self) -> Estimate | None:
+        """The fraction of the PSF's area that an uneven field has taken beyond the night's best period; None without any."""
         losses = self._night.table.uneven_loss
         usual = float(np.fmin(find_best_lasting(losses[self._night.peers.comparable]), MAX_USUAL_UNEVEN_LOSS))
         excess = (self._night.own(losses) - usual) / (1.0 - usual)
-        return excess if excess >= MIN_UNEVEN_EXCESS else None
+        return Estimate(value=excess, error=UNEVEN_LOSS_ERROR) if excess > 0 else None
 
     def _read_last(self, column: Array, n_exposures: int) -> Array:
         """Return the values of the night's last valid exposures before this one, in any filter."""

@@ -46,8 +46,8 @@ class CountSignals:
         Whether stars were looked for, and neither they nor rings were found.
     has_lost_light
         Whether so little light is left that the shapes of its sources are not believed.
-    is_in_series_of_stars
-        Whether its series shows stars, trailed or not.
+    is_in_series_of_stars, is_in_series_of_flats
+        Whether its series shows stars, trailed or not, and whether it shows flats.
     are_too_sharp
         Whether its sources are sharper than this camera's stars can be.
     """
@@ -66,6 +66,7 @@ class CountSignals:
         self.is_starless = night.own(night.table.n_stars) < min_stars and not has_rings(night.features)
         self.has_lost_light = night.has_lost_light
         self.is_in_series_of_stars = night.kind in {ImageKind.STARS, ImageKind.TRACKED_OBJECT}
+        self.is_in_series_of_flats = night.kind is ImageKind.FLATS
         self.are_too_sharp = bool(night.table.is_too_sharp[night.index])
 
     @property

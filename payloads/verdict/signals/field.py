@@ -13,7 +13,7 @@ from payloads.verdict.peers import NightTable
 from payloads.verdict.requirements import Thresholds
 from payloads.verdict.signals.focus import FocusSignals
 from payloads.verdict.signals.sky import SkySignals
-from payloads.verdict.signals.usual import UsualValues
+from payloads.verdict.signals.usual import Deviation, UsualValues
 from rapid.base.runtime.numbers import clamp
 from rapid.definitions.exposure.moving_target import SIDEREAL_DEG_PER_S
 
@@ -65,12 +65,19 @@ class FieldSignals:
         )
         return 1.0 - n_lost_ccds / max(electronics.n_expected, 1)
 
+    def measure_sigma(self, kind: RegionKind) -> float:
+        """Return how far the loss to a region is above its baseline, in units of its uncertainty. A streak has none."""
+        return math.inf if kind is RegionKind.STREAK else self._compare_with_usual(kind).sigma
+
+    def _compare_with_usual(self, kind: RegionKind) -> Deviation:
+        return self._usual.deviation(BaselineQuantity[kind.name], error=self._night.features.regions[kind].loss.error)
+
     def _is_abnormal(self, kind: RegionKind, region: Region) -> bool:
         if kind is RegionKind.STREAK:  # What most exposures have belongs to the sensor or to the field.
             has_streak = self._night.table.has_streak[self._night.peers.tonight]
             return len(has_streak) < N_LASTING_EXPOSURES or has_streak.mean() < 0.5
 
-        deviation = self._usual.deviation(BaselineQuantity[kind.name], error=region.loss.error)
+        deviation = self._compare_with_usual(kind)
         # A loss that is measured on stars varies with the seeing, so a small one is not reported.
         may_be_seeing = region.loss.error > 0 and deviation.excess < self._thresholds.min_loss
         if not deviation.is_significant or may_be_seeing:

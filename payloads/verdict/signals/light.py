@@ -180,6 +180,13 @@ class LightSignals:
         return per_airmass * min(hours, 1.5) / 3.0
 
     @property
+    def is_too_uncertain(self) -> bool:
+        """Whether the stars are fainter than under a clear sky, but there is no `extinction`, because noise explains it."""
+        level = self.clear_level
+        is_fainter = level is not None and self._night.own(self._night.table.dimming_mag) > level.value
+        return is_fainter and self.extinction is None
+
+    @property
     def transparency(self) -> float | None:
         """The flux of the median star relative to a clear sky."""
         return None if self.extinction is None else 10.0 ** (-0.4 * self.extinction.value)

@@ -11,8 +11,8 @@ from pathlib import Path
 from typing import Any
 
 from payloads.gaussian import SIGMA_TO_FWHM
-from payloads.measured import get_number
 from payloads.night.exposures import begin_utc, measured_transparency
+from payloads.night.graded import get_star_shape
 from payloads.night.season import GradedExposure, may_be_calibration
 from payloads.night.stacks import StackPlan, plan_stacks
 from payloads.night.totals import summarise_reason
@@ -59,10 +59,10 @@ def _escape_invalid_utf8(text: object) -> str:
 def describe_exposure(judged_exposure: JudgedExposure, *, has_pixel_scale: bool) -> Row:
     """Return the row of an exposure. Without a pixel scale, it has the FWHM only in pixels."""
     summary, verdict = judged_exposure.summary, judged_exposure.verdict
-    fwhm_arcsec, sigma_px = (get_number(summary.metrics, f"psf_{name}_median") for name in ("fwhm_arcsec", "sigma_px"))
+    fwhm_arcsec, sigma_px = (get_star_shape(summary, f"psf_{name}_median") for name in ("fwhm_arcsec", "sigma_px"))
     other_causes = [f"Also: {cause.text.removesuffix('.')}." for cause in verdict.further_causes]
     unchecked_notes = verdict.unchecked_notes if verdict.judgement is Judgement.GOOD else []
-    ellipticity, transparency = get_number(summary.metrics, "psf_e_median"), measured_transparency(summary)
+    ellipticity, transparency = get_star_shape(summary, "psf_e_median"), measured_transparency(summary)
     is_doubtful = verdict.judgement is Judgement.BAD and may_be_calibration(summary)
     untyped_note = UNTYPED_NOTE if is_doubtful else ""
     cause, current = (

@@ -4,12 +4,14 @@ import cv2
 import numpy as np
 import pytest
 
+from payloads.calib_stats.payload import CalibrationStatistics, CalibrationStatisticsConfig
 from payloads.mask import NO_DATA
 from payloads.quality.payload import ImageQuality, QualityConfig
 from payloads.raw.seams import find_seam, may_have_seam
 from rapid.cli.camera.new import infer_camera
 from rapid.definitions.exposure.dispersers import is_dispersed
 from rapid.definitions.exposure.header_values import HeaderValues
+from rapid.definitions.exposure.models import ImageType
 from tests.support.quality.morphology import IMAGE_SIDE_PX, STARS, X, Y, draw_line, hot_pixels
 from tests.support.quality.quality_images import make_frame, make_sky
 from tests.support.small_cameras import write_small_camera
@@ -172,6 +174,14 @@ def test_lines_across_the_image_are_trails_only_if_the_sky_has_turned_so_far(cam
     frame.camera, frame.detector = camera, camera.detectors[0]
     ImageQuality(QualityConfig(use_astrometry_net=False, mode="photo")).run(frame)
     assert bool(frame.metrics["trail_fraction"]) == are_trails
+
+
+@pytest.mark.parametrize(("light", "is_arc"), [(ARC, True), (20_000.0 - 0.05 * (X - 200) ** 2 / 4, False)])
+def test_an_arc_is_recognised_although_its_type_is_flat(camera, light, is_arc):
+    frame = make_frame(expose(light + np.zeros_like(ARC)).astype(np.float32), image_type=ImageType.FLAT)
+    frame.camera, frame.detector = camera, camera.detectors[0]
+    CalibrationStatistics(CalibrationStatisticsConfig()).run(frame)
+    assert ("shows_spectrum" in frame.metrics) is is_arc
 
 
 def draw_donut(x, y):

@@ -77,3 +77,33 @@ def test_a_saturated_frame_blames_the_sun_only_if_it_is_near_the_horizon(sun_alt
         0, electronics={"saturated_fraction": 1.0}, background={"sun_altitude_deg": sun_altitude_deg}
     )
     assert advice in judge_last([saturated]).advice
+
+
+def test_a_blank_series_of_a_spectrograph_has_lost_nothing():
+    faint = [make_starless(index, sources={"is_blank": True}, setup={"target": "nebula"}) for index in (1, 2)]
+    verdict = judge_last([make_starless(0, is_spectrum=True), *faint])
+    assert (verdict.judgement, reported(verdict)) == ("cannot_tell", [])
+
+
+@pytest.mark.parametrize(("has_stars", "causes"), [(False, []), (True, ["tracking"])])
+def test_the_night_decides_on_lines_in_another_setup_unless_it_has_shown_stars(has_stars, causes):
+    first = make_features(0) if has_stars else make_starless(0, is_spectrum=True)
+    spectra = [make_starless(index, is_spectrum=True) for index in (1, 2)]
+    lines = make_starless(3, sources=TRAILS | {"n_sources": 7}, setup={"physical_filter": "narrow"})
+    assert reported(judge_last([first, *spectra, lines])) == causes
+
+
+@pytest.mark.parametrize(("n_smooth", "is_flat"), [(3, True), (0, False)])
+def test_the_dust_on_one_of_a_series_of_flats_is_no_defocus(n_smooth, is_flat):
+    lit = {"background": {"level_e": 20000.0, "noise_e": 150.0}}
+    dusty = make_starless(3, sources={"n_sources": 4, "ring_fraction": 1.0, "ring_diameter_arcsec": 30.0}, **lit)
+    verdict = judge_last([*(make_starless(index, **lit) for index in range(n_smooth)), dusty])
+    assert verdict.main_cause == ("looks_like_flat" if is_flat else "focus")
+
+
+def test_a_smooth_bright_frame_among_rings_is_no_flat():
+    rings = {"n_sources": 40, "ring_fraction": 1.0, "ring_diameter_arcsec": 30.0}
+    lit = make_starless(0, background={"level_e": 20000.0, "noise_e": 150.0})
+    live, hindsight = judge_series([lit, *(make_starless(index, sources=rings) for index in (1, 2))])
+    assert live[0].main_cause == "looks_like_flat"
+    assert "looks_like_flat" not in reported(hindsight[0])

@@ -2,6 +2,13 @@
 
 import pytest
 
+from payloads.verdict.baselines import ExposureHistory
+from payloads.verdict.causes import CauseKind
+from payloads.verdict.grades import Factor
+from payloads.verdict.requirements import load_requirements
+from payloads.verdict.rules import Finding
+from payloads.verdict.signals import Signals
+from payloads.verdict.significance import weigh_finding
 from tests.support.features import judge_last, make_features, reported
 from tests.support.judged_series import judge_series
 
@@ -27,10 +34,25 @@ def test_cloud_must_exceed_the_scatter_that_few_stars_give(earlier_mag, n_stars,
     assert reported(judge_last(records)) == causes
 
 
+def test_hindsight_withdraws_a_cloud_that_the_later_scatter_of_its_series_explains():
+    magnitudes = (0.0, 0.0, 0.0, 0.27, *SCATTERED_MAG, *SCATTERED_MAG)
+    records = [make_features(index, dimming=mag, sources={"n_stars": 5}) for index, mag in enumerate(magnitudes)]
+    live, shown = judge_series(records, as_shown=True)
+    assert (reported(live[3]), reported(shown[3])) == (["clouds"], [])
+    assert "Cloud not checked." in shown[3].unchecked_notes
+
+
 @pytest.mark.parametrize(("noise", "has_action"), [(37.0, False), (39.5, True)])
 def test_an_action_on_a_good_exposure_needs_more_evidence_than_a_note(noise, has_action):
     verdict = judge_last([*map(make_features, range(8)), make_features(8, noise=noise)])
     assert (verdict.judgement, reported(verdict), bool(verdict.advice)) == ("good", ["excess_noise"], has_action)
+
+
+@pytest.mark.parametrize(("sigma", "standing"), [(2.9, "ORDINARY"), (4.0, "NOTE"), (4.6, "ACTION")])
+def test_a_loss_without_an_error_is_weighed_by_the_comparison_behind_it(sigma, standing):
+    signals = Signals(make_features(0), ExposureHistory(), load_requirements())
+    finding = Finding("field", [], loss=0.4, factors=[Factor.BLUR], sigma=sigma)
+    assert weigh_finding(CauseKind.BLUR, finding, signals).name == standing
 
 
 @pytest.mark.parametrize(("dimming", "cause"), [(0.75, "clouds"), (0.0, "patchy_clouds")])

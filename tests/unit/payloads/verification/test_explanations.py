@@ -65,6 +65,13 @@ def test_the_verdict_gives_the_worst_value_and_its_limit(outcome, values, reason
     assert (verdict.reason, verdict.advice) == (reason, advice)
 
 
+@pytest.mark.parametrize(("test", "judgement"), [("LEVEL", "cannot_tell"), ("READ_NOISE", "bad")])
+def test_an_arc_whose_type_is_flat_is_not_faint_but_can_have_other_faults(test, judgement):
+    metrics = {"verify_outcome": "fail", "verify_cause": test, "verify_finding": "A test has failed"}
+    assert judge_verification(metrics, image_type="flat").judgement == "bad"
+    assert judge_verification(metrics | {"shows_spectrum_median": 1}, image_type="flat").judgement == judgement
+
+
 def test_a_test_exposure_gets_no_grade_but_says_what_it_has_failed():
     metrics = {"verify_outcome": "fail", "verify_finding": "The flat is faint"}
     verdict = judge_verification(metrics, image_type="flat", purpose=Purpose.TEST)

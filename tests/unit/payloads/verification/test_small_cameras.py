@@ -93,6 +93,16 @@ def test_a_gain_that_the_flats_contradict_counts_as_a_guess(tmp_path, header_gai
     assert any("the flats give 0.3" in guess for guess in guesses) is is_guess
 
 
+def test_the_bands_of_a_flickering_lamp_are_not_taken_for_the_noise_of_the_flats(tmp_path):
+    flats = write_raws(tmp_path, "flat", 9000.0, scan=(0, SCAN), header_values={})
+    for phase, raw in enumerate(flats):
+        with fits.open(raw.uri, mode="update") as hdus:
+            light = hdus[0].data[:, :NX] - float(OFFSET_ADU)
+            hdus[0].data[:, :NX] = OFFSET_ADU + light * (1.0 + 0.1 * np.sin(np.arange(NY) / 5.0 + phase))[:, np.newaxis]
+    path, _ = write_new_camera([Path(raw.uri) for raw in flats], tmp_path)
+    assert load_camera(str(path)).detectors[0].amps[0].gain == pytest.approx(GAIN, rel=0.1)
+
+
 @pytest.mark.parametrize(
     "colours", [[[1.0, 0.12], [0.12, 0.04]], [[0.05, 1.0], [1.0, 0.5]]], ids=["hydrogen", "oxygen"]
 )
