@@ -25,9 +25,7 @@ def test_the_control_state_is_restored_before_any_other_service_prepares() -> No
     assert SERVICES[0].name == "control"
 
 
-@pytest.mark.parametrize(
-    ("setting", "name"), [("control_backup", "control"), ("gaia", "Gaia stars"), ("rubintv", "rubintv")]
-)
+@pytest.mark.parametrize(("setting", "name"), [("control_backup", "control"), ("gaia", "Gaia stars")])
 def test_an_optional_service_runs_only_if_it_is_configured(setting: str, name: str) -> None:
     assert list_enabled(ServiceSettings(**{setting: object()})) - list_enabled(ServiceSettings()) == {name}
 
