@@ -232,7 +232,8 @@ class FanOut:
 
         to_post = ExposureToPost(exposure, info, choice, self._describe(exposure, info), update.record.changes)
         for plan in plans:
-            await self._post(to_post, plan)
+            of_pipeline = (one.expected for one in plans if one.pipeline == plan.pipeline)
+            await self._post(to_post, plan, frozenset[int]().union(*of_pipeline))
         exposure.is_enqueued = True
         exposure.enqueued_info = info
         await self._corrections.withdraw_former_ids(exposure, update.record, busy=self._waiting_exposures)
@@ -295,8 +296,11 @@ class FanOut:
             **exposure.exclusions.metadata,
         }
 
-    async def _post(self, to_post: ExposureToPost, plan: BatchPlan) -> None:
-        """Enqueue one batch, or add to it, unless an earlier head has finished it."""
+    async def _post(self, to_post: ExposureToPost, plan: BatchPlan, expected: frozenset[int]) -> None:
+        """Enqueue one batch, or add to it, unless an earlier head has finished it.
+
+        ``expected`` has all its detectors. Science detectors and other sensors have separate plans, but can share a batch.
+        """
         exposure, key = to_post.exposure, to_post.make_key(plan)
         stored, revision = StoredBatch({}, None), to_post.changes.revision
         if revision or exposure.list_finished_before(plan.pipeline):
@@ -312,9 +316,9 @@ class FanOut:
         spec = to_post.make_spec(plan, pipeline, stored, min_version=min_version)
         _log_post(spec, await self._batches.enqueue(spec))
 
-        exposure.expected_by_pipeline[plan.pipeline] = plan.expected
+        exposure.expected_by_pipeline[plan.pipeline] = expected
         if exposure.read_out_names is not None:
-            await self._job_queue.expect(key, plan.expected)
+            await self._job_queue.expect(key, expected)
 
     async def _recover_history(self, exposure: ArrivingExposure, info: ExposureInfo) -> None:
         """Look up which results an exposure already has, and its stamp. A guider's header has no time for one."""

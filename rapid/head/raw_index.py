@@ -62,12 +62,14 @@ class RawIndex:
             record = self._records.get(self._camera.name, exposure_id)
             if not record.pipelines:
                 return {}
-            complete = self._records.complete_pipelines(
-                self._camera.name, exposure_id, revision=record.changes.revision
-            )
+            complete = self._records.list_summarised(self._camera.name, exposure_id, revision=record.changes.revision)
         except RapidError:
             return {}  # The raws are then read again, which is harmless.
-        return record.contents if record.pipelines <= complete else {}
+
+        # After a correction, a batch begins again with the raws that its head has seen, and may be complete without others.
+        detectors = {int(key) for key in record.contents if key.isdecimal() and record.is_current(key)}
+        is_processed = record.pipelines <= complete.keys() and detectors <= set[int]().union(*complete.values())
+        return record.contents if is_processed else {}
 
     def list_enqueued_in_night(self, day_obs: int) -> dict[int, EnqueuedRaws]:
         """Return the enqueued raws of an observing day, by exposure id."""

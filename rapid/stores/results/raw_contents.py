@@ -151,12 +151,12 @@ class EnqueuedRawStore(SqlStore):
             if successor is not None:
                 withdrawal.hand_over(successor)
 
-    def complete_pipelines(self, camera: str, exposure: int, *, revision: int = 0) -> frozenset[str]:
-        """Return the pipelines with a complete prompt summary of a revision of an exposure's raws."""
+    def list_summarised(self, camera: str, exposure: int, *, revision: int = 0) -> dict[str, set[int]]:
+        """Return the detectors of the complete prompt summaries of a revision of an exposure's raws, by pipeline."""
         columns = exposure_summary.c
-        statement = sa.select(columns.pipeline).filter_by(
+        statement = sa.select(columns.pipeline, columns.document["detectors"].label("detectors")).filter_by(
             camera=camera, exposure=exposure, run="prompt", newest=True, is_complete=True
         )
         if revision:
             statement = statement.where(columns.document[("control", REVISION_KEY)].as_integer() == revision)
-        return frozenset(row.pipeline for row in self._fetch(statement))
+        return {row.pipeline: set(map(int, row.detectors or ())) for row in self._fetch(statement)}

@@ -60,6 +60,11 @@ def test_all_other_raws_are_read_again(results, now, pipelines):
     assert not record_enqueued_raw(results, pipelines=pipelines).find_processed([now])
 
 
+def test_a_summary_that_is_complete_without_an_enqueued_raw_does_not_count(results):
+    results.put_summary(make_summary(detectors={95: {"state": "finished"}}))
+    assert not record_enqueued_raw(results).find_processed([RAW])
+
+
 def test_nothing_is_done_without_a_complete_summary(results):
     assert not record_enqueued_raw(results).find_processed([RAW])
     results.put_summary(make_summary(is_complete=False))
