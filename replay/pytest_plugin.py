@@ -18,7 +18,6 @@ import pytest
 from rapid.stores.results.store import open_results_in
 
 if TYPE_CHECKING:
-    from rapid.stores.results.store import ResultsStore
     from replay.recording.models import RecordedSummary, Recording
     from replay.simulated.plan import PlannedExposure
 
@@ -225,6 +224,7 @@ def play_night(folder: Path, monkeypatch: pytest.MonkeyPatch, **options: Any) ->
     from rapid.errors import RapidError
     from replay.playing.night import replay_night
     from replay.playing.system import SystemOptions
+    from replay.recording.dead_letters import list_failed_steps
 
     if unknown := sorted(options.keys() - MARKER_DEFAULTS.keys()):
         raise TypeError(f"play_night has no option {', '.join(unknown)}")
@@ -250,26 +250,13 @@ def play_night(folder: Path, monkeypatch: pytest.MonkeyPatch, **options: Any) ->
     except RapidError as error:
         pytest.fail(f"{MARKER}: {error}", pytrace=False)
     with open_results_in(folder / "data") as results:
-        failures = results.failures(replayed.manifest.camera, limit=1000) + _list_failed_steps(results, replayed)
+        failures = results.failures(replayed.manifest.camera, limit=1000)
+        for run, exposure in sorted({(summary.run, summary.exposure) for summary in replayed.summaries}):
+            failures += list_failed_steps(results, replayed.manifest.camera, exposure, run=run)
     if options["strict"] and any(replayed.manifest.invariants.values()):
         pytest.fail(f"{MARKER}: the system violated invariants\n{_describe_violations(night, replayed)}", pytrace=False)
     _pending_notes.extend(replayed.manifest.notes)
     return PlayedNight(replayed, failures, folder, pipeline, replayed.exposures)
-
-
-def _list_failed_steps(results: "ResultsStore", night: "Recording") -> list[dict[str, Any]]:
-    return [
-        {
-            "exposure": result.exposure,
-            "detector": result.detector,
-            "pipeline": result.pipeline,
-            "code": "step_failed",
-            "message": f"{step}: {message}",
-        }
-        for exposure in sorted({summary.exposure for summary in night.summaries})
-        for result in results.results(exposure, camera=night.manifest.camera)
-        for step, message in result.provenance.all_failed_steps.items()
-    ]
 
 
 def _serve_telemetry(

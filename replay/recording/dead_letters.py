@@ -3,6 +3,7 @@
 from collections.abc import Iterable, Iterator, Mapping
 from typing import Any
 
+from rapid.job_queue.models import BatchKey
 from rapid.stores.results.store import ResultsStore
 from replay.recording.incident_subject import IncidentSubject
 
@@ -22,14 +23,32 @@ def dead_letters(
     run
         The name of the run in a replay, if it differs from the run of the incident.
     """
+    failed_jobs = results.failures(camera, exposure=subject.exposure, limit=QUERY_LIMIT)
     rows = [
         row
-        for row in results.failures(camera, exposure=subject.exposure, limit=QUERY_LIMIT)
+        for row in (*failed_jobs, *list_failed_steps(results, camera, subject.exposure, run=run or subject.run))
         if subject.includes(row["pipeline"])
         and subject.detector in {None, row["detector"]}
         and str(row["job_id"]).startswith(f"{run or subject.run}.")
     ]
     return sorted(rows, key=lambda row: str(row["job_id"]))
+
+
+def list_failed_steps(results: ResultsStore, camera: str, exposure: int, *, run: str) -> Iterator[dict[str, Any]]:
+    """Yield the jobs of an exposure whose optional steps have failed, in the form of those that have failed as a whole."""
+    for result in results.results(exposure, camera=camera, run=run):
+        for stage in filter(None, (result.provenance, result.provenance.afterburner)):
+            if stage.failed_steps:
+                yield {
+                    "job_id": BatchKey(run=run, exposure_id=exposure, pipeline=stage.pipeline).job_id(result.detector),
+                    "exposure": exposure,
+                    "detector": result.detector,
+                    "pipeline": stage.pipeline,
+                    "attempts": 1,
+                    "code": "step_failed",
+                    "message": "; ".join(f"{step}: {message}" for step, message in stage.failed_steps.items()),
+                    "document": {},
+                }
 
 
 def serialize_errors(rows: Iterable[Mapping[str, Any]]) -> list[dict[str, Any]]:

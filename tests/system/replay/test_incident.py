@@ -23,6 +23,7 @@ from replay.cli import replay_app
 from replay.playing.night import replay_night
 from replay.playing.system import SystemOptions
 from replay.pytest_plugin import CAMERA_YAML, play_night
+from replay.recording.dead_letters import list_failed_steps
 from replay.recording.events import RawsEvent, RequestEvent, SidecarEvent
 from replay.recording.files import read_recording
 from replay.recording.incident_subject import parse_subject
@@ -205,7 +206,8 @@ def night_with_request(broken_night, tmp_path_factory):
         monkeypatch.setenv("RAPID_PIPELINE_PATH", pipeline_path)
         replayed = replay_night(night, folder / "system", options=SystemOptions(n_workers=1), stall_s=120.0)
         results = open_results(str(folder / "system" / "data" / "results.sqlite"))
-        dead_letters = {row["pipeline"]: row["job_id"] for row in results.failures("MiniCam9")}
+        failures = [*results.failures("MiniCam9"), *list_failed_steps(results, "MiniCam9", EXPOSURE, run="prompt")]
+        dead_letters = {row["pipeline"]: row["job_id"] for row in failures}
         results.close()
         assert {name: problems for name, problems in replayed.manifest.invariants.items() if problems} == {}
         assert dead_letters.keys() == {"mild_after", "night_fragile"}
@@ -230,7 +232,7 @@ def test_a_failed_job_of_an_afterburner_or_a_request_fails_again(night_with_requ
     (error,) = replayed.manifest.incident.errors
     detector = detectors[pipeline == "night_fragile"]
     assert error["job_id"].endswith(f".{EXPOSURE}.{pipeline}.{detector:03d}")
-    assert error["code"] == "payload_failed"
+    assert error["code"] == {"mild_after": "step_failed", "night_fragile": "payload_failed"}[pipeline]
     report = compare_recordings(incident, replayed)
     assert report.is_good, report.findings
     fixed = replayed.with_manifest(incident=replayed.manifest.incident.model_copy(update={"errors": []}).model_dump())
