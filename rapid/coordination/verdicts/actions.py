@@ -86,6 +86,9 @@ def _weigh_prediction(verdict: Verdict, prediction: FocusPrediction) -> tuple[Ac
         weighed = [move if action.code in FOCUS_CODES else action for action in actions]
         return tuple(dict.fromkeys([*weighed, move]))
 
+    if prediction.has_position and Advice.IF_WIDE.code in codes:  # The model has seen that they stay wide.
+        return tuple(prediction.action if action.code == Advice.IF_WIDE.code else action for action in actions)
+
     is_explained = any(cause.explains(LimitedQuantity.IMAGE_QUALITY) for cause in verdict.causes_to_correct)
     has_baseline = all(entry.code != UnmeasuredCode.BASELINE for entry in verdict.not_measured)
     if codes & FOCUS_CODES or is_explained or (is_good and has_baseline and prediction.has_position):

@@ -44,6 +44,7 @@ def make_verdict(judgement: str, message: str = "") -> Verdict:
         pytest.param(make_verdict("bad", "focus.expected"), MOVE, "Set the focuser to 4900 steps.", "move", id="the rule has one"),
         pytest.param(make_verdict("good", "deliberate_defocus.steady"), MOVE, "", "stay", id="the defocus is intended"),
         pytest.param(make_verdict("usable"), SWEEP, SWEEP.text, "sweep", id="wide stars without a cause"),
+        pytest.param(make_verdict("usable", "blur.field"), SWEEP, SWEEP.text, "sweep", id="wide stars for the second time"),
         pytest.param(make_verdict("good"), SWEEP, "", "stay", id="a width within the usual scatter"),
         pytest.param(make_verdict("usable", "tilt.fit"), SWEEP, "Take a donut pair and let the active optics correct it.", "stay", id="another cause"),
     ],
