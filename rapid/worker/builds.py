@@ -57,12 +57,15 @@ class BuildJobs:
         try:
             return self._combine(job, pipeline, camera, inputs, locator)
         except RawMissingError:
+            # Files may have been moved since the first locator listed its folders.
+            locator = self.raws.make_locator(camera)
             gone = [exposure_id for exposure_id, result in inputs.results.items() if not _read(locator, result)]
 
         if len(gone) == len(inputs.results):
             raise self.raws.explain_loss(job)
         if gone and self._has_better_calib(job, n_inputs=len(inputs.results) - len(gone)):
-            raise RawGoneError("the raw of an input is gone")  # Fewer would make a worse calib.
+            # Fewer would make a worse calib. A second attempt finds a file that was just being moved or edited.
+            raise (RawGoneError if job.attempt > 1 else RawRemovedError)("the raw of an input is gone")
         return self._combine(job, pipeline, camera, inputs.without(gone), locator)
 
     def _has_better_calib(self, job: Job, *, n_inputs: int) -> bool:
