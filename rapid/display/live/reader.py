@@ -137,7 +137,8 @@ class EventReader:
         last, current_id = self._record.last, self.night.situation.newest.exposure_id
         if last is None:
             return None
-        current_id = current_id if current_id in self.night.exposures else last.exposure_id
+        if current_id not in self.night.exposures:  # After an outage, the record can be ahead of the events.
+            current_id = self.night.newest
         return last.model_copy(update={"word": grade_text, "current_id": current_id})
 
     async def query_results(self, query: Callable[[], T]) -> T:
