@@ -548,7 +548,9 @@ def test_a_new_head_stops_all_old_roles_while_no_new_one_is_ready(plane: Control
         valkey = wait_until(lambda: [pod.uid for pod in cluster.list_stateful_pods() if pod.component == "valkey"])
 
         apply_version(plane, "rapid:new", is_old=False, only="rapid-head")
-        with pytest.raises(StoreError, match="all roles need this version's chart"):
+        with pytest.raises(
+            StoreError, match=r"all roles need this version's image.*waiting for Deployment rapid-gather"
+        ):
             stop_old_pods(head, timeout_s=0.5, report=print)
         assert old_uids <= {pod.uid for pod in cluster.pods()}
 
