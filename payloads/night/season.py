@@ -9,7 +9,7 @@ from payloads.measured import get_number
 from payloads.night.exposures import NightExposure, find_check
 from payloads.night.graded import ReportedExposure, describe_exposure, measured_fwhm
 from payloads.night.models import ReportModel
-from payloads.night.targets import CountedExposure, TargetTime, add_up_targets, is_of_target, is_survey
+from payloads.night.targets import CountedExposure, TargetTime, add_up_targets, is_survey, make_target_test
 from payloads.night.totals import NightOfExposures, get_computed_grade
 from payloads.verdict.causes import CauseKind
 from payloads.verdict.features.groups.photometry import Placement
@@ -20,7 +20,7 @@ from rapid.definitions.camera.geometry import extent_mm
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.camera.readout_modes import camera_in_mode
 from rapid.definitions.exposure.models import ImageType
-from rapid.definitions.exposure.target_names import normalise_target
+from rapid.definitions.exposure.target_names import normalise_target, select_targets
 
 MIN_POINTING_TOLERANCE_ARCSEC = 60.0
 """Offset below which headers never show two fields. A mount's reported position drifts even while it is guided."""
@@ -224,18 +224,16 @@ def add_up_season(
     target: str | None = None,
 ) -> Season:
     """Return the time of all targets, or of one in the nights that have it. A night that is None is not graded yet."""
+    is_selected = make_target_test(target, (one for night in nights.values() for one in night or () if one.is_sky))
     sky = {
-        day_obs: [
-            exposure
-            for exposure in exposures or ()
-            if exposure.is_sky and (target is None or is_of_target(exposure, target))
-        ]
+        day_obs: [exposure for exposure in exposures or () if exposure.is_sky and is_selected(exposure)]
         for day_obs, exposures in sorted(nights.items())
     }
     exposures = [exposure for of_night in sky.values() for exposure in of_night]
     by_program = is_survey(exposures, is_mosaic=len(camera.detectors) > 1)
-    if target is not None:
-        by_program = normalise_target(target) not in {normalise_target(exposure.target) for exposure in exposures}
+    if target is not None and not target.strip().startswith("!"):
+        keys = select_targets(target, (name for exposure in exposures for name in (exposure.target, exposure.program)))
+        by_program = keys.isdisjoint(normalise_target(exposure.target) for exposure in exposures)
     targets = add_up_targets(exposures, by_program=by_program)
     spellings = {normalise_target(row.target): row.target for row in targets}
     yields = []

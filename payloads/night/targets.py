@@ -1,6 +1,6 @@
 """Add up the good time for each target and filter, or for each program and band of a survey."""
 
-from collections.abc import Sequence
+from collections.abc import Callable, Iterable, Sequence
 from typing import NamedTuple
 
 from pydantic import Field
@@ -9,7 +9,7 @@ from payloads.night.graded import ReportedExposure
 from payloads.night.models import ReportModel
 from payloads.quantiles import median_or_none
 from payloads.verdict.verdict import Judgement
-from rapid.definitions.exposure.target_names import normalise_target
+from rapid.definitions.exposure.target_names import normalise_target, select_targets
 
 MAX_TARGETS_OF_A_PROGRAM = 12
 """Number of targets per program above which they are the fields of a survey, which nobody follows one by one."""
@@ -62,9 +62,17 @@ def is_survey(exposures: Sequence[Countable], *, is_mosaic: bool) -> bool:
     return 2 * len(in_programs) > len(exposures) and are_fields
 
 
-def is_of_target(exposure: Countable, target: str) -> bool:
-    """Return whether an exposure belongs to a target or program, in any spelling."""
-    return normalise_target(target) in {normalise_target(name) for name in (exposure.target, exposure.program) if name}
+def make_target_test(text: str | None, exposures: Iterable[Countable]) -> Callable[[Countable], bool]:
+    """Return a test of whether a filter selects an exposure's target or program; see `select_targets`.
+
+    The meaning of the filter depends on the names that occur, which are taken from ``exposures``. None selects all.
+    """
+    if text is None:
+        return lambda _: True
+    wanted = text.strip().removeprefix("!")
+    keys = select_targets(wanted, (name for one in exposures for name in (one.target, one.program)))
+    is_inverted = wanted != text.strip()
+    return lambda one: keys.isdisjoint(map(normalise_target, (one.target, one.program))) == is_inverted
 
 
 def name_target(exposure: Countable, *, by_program: bool) -> str:

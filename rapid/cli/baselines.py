@@ -24,7 +24,7 @@ baselines_app = CommandGroup("Show what the verdict has learned; forget a field 
 @baselines_app.command("show")
 def show(
     stores: DataStores,
-    target: Annotated[str, typer.Option(help="List only the fields whose target contains this text.")] = "",
+    target: Annotated[str, typer.Option(help="List only the fields of these targets, such as 'M 13|m92'.")] = "",
     as_json: AsJson = False,
 ) -> None:
     """Print the usual values of each filter, the clear level of each field, and what has been forgotten.

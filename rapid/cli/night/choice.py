@@ -25,7 +25,9 @@ NightsArgument = Annotated[
         help="An observing day, a range such as 20261120..20261130, or all. The default is the newest night; with --target, it is all.",
     ),
 ]
-TargetOption = Annotated[str | None, typer.Option(help='Only this target or program; "M 13" and m13 are the same.')]
+TargetOption = Annotated[
+    str | None, typer.Option(help='Only these targets or programs, such as "M 13|m92"; a leading ! selects the others.')
+]
 OptionalDayObs = Annotated[
     int | None,
     typer.Argument(parser=read_day, metavar="DAY_OBS", help="Observing day, such as 20261120; the newest by default."),
@@ -81,7 +83,7 @@ def grade_nights(stores: Stores, nights: int | range, *, target: str | None) -> 
     NotFoundError
         Raised if the nights have no exposure, or none of the target.
     """
-    from payloads.night.targets import is_of_target
+    from payloads.night.targets import make_target_test
     from rapid.cli.night.settling import settle_nights
     from rapid.definitions.exposure.target_names import normalise_target
 
@@ -97,7 +99,7 @@ def grade_nights(stores: Stores, nights: int | range, *, target: str | None) -> 
             graded[day_obs] = settled.read_grades(day_obs)
             advance()
     sky = [exposure for night in graded.values() for exposure in night.counted if exposure.is_sky]
-    if target is not None and not any(is_of_target(exposure, target) for exposure in sky):
+    if target is not None and not any(map(make_target_test(target, sky), sky)):
         names = {normalise_target(name): name for exposure in sky if (name := exposure.target or exposure.program)}
         raise NotFoundError("target", target, ", ".join(list(names.values())[-MAX_KNOWN_SHOWN:]))
     return dict(sorted(graded.items()))

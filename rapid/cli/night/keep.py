@@ -151,18 +151,15 @@ class _RawSearch:
 def _grade_exposures(
     stores: Stores, nights: str | None, *, target: str | None, sky_only: bool | None
 ) -> "list[GradedExposure]":
-    from payloads.night.targets import is_of_target
+    from payloads.night.targets import make_target_test
     from rapid.cli.night.settling import warn_of_unprocessed
 
     selection = read_nights(stores, nights, target=target)
     graded_nights = grade_nights(stores, selection, target=target)
     warn_of_unprocessed(stores, selection)
-    return [
-        exposure
-        for night in graded_nights.values()
-        for exposure in night.exposures
-        if (target is None or is_of_target(exposure, target) if exposure.is_sky else not sky_only)
-    ]
+    exposures = [exposure for night in graded_nights.values() for exposure in night.exposures]
+    is_selected = make_target_test(target, (exposure for exposure in exposures if exposure.is_sky))
+    return [exposure for exposure in exposures if (is_selected(exposure) if exposure.is_sky else not sky_only)]
 
 
 def _make_row(exposure: "GradedExposure", plan: "StackPlan", search: _RawSearch, fwhm_column: str) -> dict[str, Any]:

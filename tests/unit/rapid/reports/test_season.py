@@ -9,6 +9,7 @@ from typer.testing import CliRunner
 
 from payloads.night.stacks import plan_stacks
 from rapid.cli import app
+from rapid.definitions.exposure.target_names import normalise_target
 from rapid.errors import NotFoundError
 from rapid.reports.keepers import graded_exposures
 from rapid.stores.results.store import open_results
@@ -38,6 +39,16 @@ def test_the_spellings_of_a_target_have_one_total(results, tmp_path):
     assert [night["day_obs"] for night in season["nights"]] == [SECOND]
     run_night(tmp_path, "report", "--target", "m13", "--html", str(tmp_path / "m13.html"))
     assert [day in (tmp_path / "m13.html").read_text() for day in ("11-20", "11-21")] == [True, True]
+
+
+@pytest.mark.parametrize(
+    ("text", "targets"), [("M 1|m92", {"M92"}), ("M92|Messier 13", {"M 13", "M92"}), ("!m92", {"M 13"})]
+)
+def test_the_commands_select_targets_as_the_pages_do(results, tmp_path, text, targets):
+    season = json.loads(run_night(tmp_path, "report", "--target", text, "--json").stdout)
+    assert {row["target"] for row in season["targets"]} == targets
+    rows = csv.DictReader(io.StringIO(run_night(tmp_path, "keep", "--target", text, "--csv").stdout))
+    assert {normalise_target(row["target"]) for row in rows} == set(map(normalise_target, targets))
 
 
 def test_a_whole_night_of_poor_seeing_gets_lower_weights(results, tmp_path):
