@@ -8,7 +8,7 @@ from rapid.base.text.people import name_person
 from rapid.coordination.control.models import ControlChange
 from rapid.coordination.control.rules import as_patch
 from rapid.errors import NotFoundError
-from rapid.stores.changes.models import CannotUndoError, Change
+from rapid.stores.changes.models import CannotUndoError, Change, LaterChangeError
 
 ID_PREFIX = "control-"
 """A change of the control state has this prefix and its version as its id."""
@@ -43,10 +43,7 @@ def make_undo_patch(version: int, newest_first: Sequence[ControlChange]) -> dict
         cancels_later_change = later.undoes is not None and later.undoes > version
         if not cancels_later_change and not later.after.keys().isdisjoint(change.after):
             later_id = f"{ID_PREFIX}{later.version}"
-            raise CannotUndoError(
-                f"First undo the later change {later_id} by {name_person(later.changed_by)}: {describe_fields(later.after)}",
-                change=later_id,
-            )
+            raise LaterChangeError(later_id, name_person(later.changed_by), describe_fields(later.after))
     return as_patch(change.before)
 
 

@@ -15,9 +15,18 @@ CHANGE_ID_PATTERN = r"^(control-)?[0-9]{1,15}$"
 
 
 class CannotUndoError(RefusedError):
-    """A change is undone already, or a later one stands in the way."""
+    """A change is undone already, or its former state conflicts with the present one."""
 
     code = "cannot_undo"
+
+
+class LaterChangeError(CannotUndoError):
+    """A change can only be undone after a later one."""
+
+    code = "later_change"
+
+    def __init__(self, change_id: str, author: str, description: str) -> None:
+        super().__init__(f"First undo the later change {change_id} by {author}: {description}", change=change_id)
 
 
 class Change(FrozenModel):

@@ -16,7 +16,7 @@ from rapid.stores.changes.journal import (
     row_to_change,
     select_changes_in_force,
 )
-from rapid.stores.changes.models import CannotUndoError, Change, get_receipt
+from rapid.stores.changes.models import CannotUndoError, Change, LaterChangeError, get_receipt
 from rapid.stores.exclusions.bad_exposures import BadExposureStore
 from rapid.stores.exclusions.rule_store import RuleStore
 from rapid.stores.exclusions.store import ExclusionStore
@@ -70,10 +70,7 @@ def _refuse_if_changed_later(connection: sa.Connection, table_name: str, change_
     own_ids = sa.select(own.c.row_id).where(own.c.change == change_id, own.c.table_name == table_name)
     query = select_changes_in_force(table_name).where(user_change.c.id > change_id, changed_row.c.row_id.in_(own_ids))
     if later := connection.execute(query.order_by(user_change.c.id.desc()).limit(1)).first():
-        raise CannotUndoError(
-            f"First undo the later change {later.id} by {name_person(later.author)}: {later.description}",
-            change=str(later.id),
-        )
+        raise LaterChangeError(str(later.id), name_person(later.author), later.description)
 
 
 def _parse_values(table: sa.Table, stored: Mapping[str, Any]) -> dict[str, Any]:
