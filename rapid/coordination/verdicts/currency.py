@@ -132,8 +132,10 @@ def judge_currency(
         From `find_stoppage`; None if no head has said so.
     """
     if not chosen:
-        empty = Currency.UNKNOWN if stoppage is None else Currency.STOPPED if stoppage else Currency.QUIET
-        return NewestVerdict(currency=empty, note="There is no exposure yet.", stoppage=stoppage or "")
+        if stoppage is None:
+            return NewestVerdict(currency=Currency.UNKNOWN, note="No updates.")
+        empty = Currency.STOPPED if stoppage else Currency.QUIET
+        return NewestVerdict(currency=empty, note="There is no exposure yet.", stoppage=stoppage)
     current, *later = chosen
     is_archival = last is not None and last.is_archival
     is_over = night_state is NightState.ENDED or (last is not None and now >= last.quiet_at)

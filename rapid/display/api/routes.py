@@ -18,7 +18,7 @@ from rapid.definitions.exposure.identifier_parsing import parse_day
 from rapid.definitions.exposure.ids import MAX_EXPOSURE_ID
 from rapid.display.api.night_csv import night_as_csv
 from rapid.display.live.archive import NightArchive
-from rapid.display.live.broadcast import ServerSentEvent, heartbeat
+from rapid.display.live.broadcast import heartbeat
 from rapid.display.live.reader import EventReader
 from rapid.display.live.summaries import read_night_summaries, wait_for_hindsight
 from rapid.display.models import (
@@ -185,10 +185,9 @@ def api_routes(archive: NightArchive) -> APIRouter:
 async def _stream_events(reader: EventReader, after: str | None) -> AsyncIterator[bytes]:
     with reader.broadcaster.subscribe(after, is_anonymous=is_anonymous_request()) as subscriber:
         # Send the first bytes at once, so that the browser knows that it is connected.
-        backend_states = [backend.model_dump(mode="json") for backend in reader.backend_health]
         last_image_json = None if (last_image := reader.last_image) is None else last_image.model_dump(mode="json")
         broadcaster = reader.broadcaster
-        sources = ServerSentEvent.make("sources", {"sources": backend_states, "last": last_image_json}).frame
+        sources = reader.backend_monitor.make_event(last=last_image_json).frame
         # A tab that is level with the browser's shared stream leaves its own one at the first heartbeat.
         yield b"retry: 1000\n\n" + sources + subscriber.take_repeated() + heartbeat(broadcaster.revision)
         async for frame in subscriber.frames(

@@ -37,6 +37,7 @@ class BackendMonitor:
         self.results_probe = StoreProbe(RESULTS_BACKEND, results.ping)
         self.checked_backends: dict[str, BackendHealth] = {}
         self._reported_by_others: dict[str, BackendHealth] = {}
+        self._has_head = True
         self._redis_check: asyncio.Task[None] | None = None
 
     @property
@@ -99,14 +100,18 @@ class BackendMonitor:
             reported[finding.source] = BackendHealth(
                 name=finding.source, is_up=False, since=since, reason=finding.cause, message=finding.text
             )
-        if reported != self._reported_by_others:
-            self._reported_by_others = reported
+        has_head = all(finding.kind is not FindingKind.NO_HEAD for finding in health.findings)
+        if (reported, has_head) != (self._reported_by_others, self._has_head):
+            self._reported_by_others, self._has_head = reported, has_head
             self._broadcast_health()
 
+    def make_event(self, **more: object) -> ServerSentEvent:
+        """Return the message with the state of the backends, and whether a head works. Only that raises alerts."""
+        sources = [backend.model_dump(mode="json") for backend in self.backends]
+        return ServerSentEvent.make("sources", {"sources": sources, "has_head": self._has_head, **more})
+
     def _broadcast_health(self) -> None:
-        self._broadcaster.publish(
-            ServerSentEvent.make("sources", {"sources": [backend.model_dump(mode="json") for backend in self.backends]})
-        )
+        self._broadcaster.publish(self.make_event())
 
 
 def needs_banner(finding: HealthFinding) -> bool:

@@ -104,3 +104,13 @@ def test_the_night_is_paused_and_an_alert_is_silenced_on_the_page_and_by_a_scrip
     expect(page.locator("#silences")).to_contain_text("From a script")
     with pytest.raises(RefusedError, match="token"):
         AlertClient(url).resume_night()
+
+
+def test_a_page_does_not_say_no_alerts_while_no_head_can_raise_one(open_page, stage: Stage, serve):
+    page = open_page(f"{serve(stage.settings)}/now")
+    wait_for_text = (
+        "(text) => getComputedStyle(document.querySelector('.alert-place'), '::before').content.includes(text)"
+    )
+    page.wait_for_function(wait_for_text, arg="No head works")
+    stage.pretend_to_run()
+    page.wait_for_function(wait_for_text, arg="No alerts")

@@ -52,6 +52,7 @@ def test_a_verdict_is_current_only_until_the_record_expires(stage, assemble, url
         wait_for("current")
         server.pexpire(key, 1)
         wait_for("unknown")
+        assert "no exposure" not in client.situation().note
 
 
 def test_the_deadlines_of_a_record_allow_for_an_announced_visit(stage, assemble):

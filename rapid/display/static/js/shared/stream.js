@@ -69,6 +69,7 @@ export class LiveStream {
         this.alive();
         const data = JSON.parse(event.data);
         if (kind === "heartbeat") this.offsetMs = Date.parse(data.server_time) - Date.now();
+        if (kind === "sources") document.body.dataset.head = data.has_head ? "present" : "absent";
         learnLast(data.last);
         updateCurrentNight(data.last);
         if (data.revision) learnRevision(data.revision);
