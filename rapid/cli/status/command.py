@@ -293,7 +293,9 @@ def status(
             if recent.verdict and recent.verdict.current.currency in _WORRYING and not (problems or alerts):
                 problems = [recent.verdict.current.currency_note]
             if alerts and (verdict := newest_exposure.get("verdict")):
-                alerts = [line.replace(one_line(verdict["text"]), "see its verdict above.") for line in alerts]
+                is_as_computed = not (recent.verdict and recent.verdict.current.observer_grade)
+                repeated = one_line(verdict["text"]) if is_as_computed else None
+                alerts = [line.replace(repeated, "see its verdict above.") if repeated else line for line in alerts]
             sections = [
                 _format_newest_exposure(newest_exposure, camera, recent),
                 _format_problems_and_alerts(problems, alerts),

@@ -132,6 +132,15 @@ def log_routes(archive: NightArchive, known_exposures: ExposureLookup) -> APIRou
                 grades[exposure_id] = await archive.judgement(exposure_id)
         return grades
 
+    def describe_untaken(exposure_ids: set[int], n_all: int) -> str:
+        """Return a warning if an entry is on exposures without results. Those of the current night may still arrive."""
+        nights = set(map(exposure_id_to_day_obs, exposure_ids))
+        taken = set[int]().union(*(results.exposures_of_night(camera, night) for night in nights))
+        if not (n_untaken := len(exposure_ids - taken)):
+            return ""
+        subject = "It has" if n_all == 1 else f"{n_untaken} of them {'has' if n_untaken == 1 else 'have'}"
+        return f"{subject} not arrived yet, and the entry will apply then."
+
     @router.get("/api/log/{day_obs}", summary="The night log")
     async def night_log(day_obs: DayObs, history: IncludeHistory = False) -> NightLogView:
         """Return comments and flags of a night, and the current flag of each exposure."""
@@ -177,6 +186,8 @@ def log_routes(archive: NightArchive, known_exposures: ExposureLookup) -> APIRou
             content["exposure_id"], content["judged"] = next(iter(computed.items()), (None, None))
             entry = await asyncio.to_thread(store.write, camera, min(nights), replaces=request.replaces, **content)
             await announce_change(entry, "replaced" if request.replaces else "written")
+        unseen_ids = set(exposure_ids) - reader.night.exposures.keys()
+        get_receipt().add_remark(await asyncio.to_thread(describe_untaken, unseen_ids, len(exposure_ids)))
         if request.verdict:
             get_receipt().add_remark(await asyncio.to_thread(describe_overruling, results, camera, computed))
         return entry

@@ -121,7 +121,7 @@ def test_random_changes_are_whole_and_can_be_undone_in_any_order(api, seed):
     for _ in range(40 * len(change_ids)):
         if change_ids:
             reply = api.post(f"/changes/{(change_id := rng.choice(change_ids))}/undo")
-            assert reply.is_success or reply.json()["error"]["code"] == "cannot_undo"
+            assert reply.is_success or reply.json()["error"]["code"] in {"cannot_undo", "later_change"}
             if reply.is_success:
                 change_ids.remove(change_id)
                 assert api.post(f"/changes/{change_id}/undo").status_code == 409
@@ -148,13 +148,24 @@ def test_the_reply_says_that_a_flag_overrules_the_grade_and_why_it_cannot_be_und
     assert unquote(graded.headers["Rapid-Outcome"]).endswith("Good. But the flag keeps it Bad.")
 
     edited = api.patch(f"/log/{graded.json()['entry_ids'][0]}", json={"text": "It is fine."})
-    assert f"First undo the later change {edited.headers['Rapid-Change']}" in undo(api, graded).text
+    refusal = undo(api, graded).json()["error"]
+    assert refusal["code"] == "later_change"
+    assert refusal["message"].startswith(f"First undo the later change {edited.headers['Rapid-Change']}")
     settings = stage.settings
     env = {"RAPID_CAMERA": "LATISS", "RAPID_REDIS_URL": settings.redis_url, "RAPID_RESULTS_URL": settings.results_url}
     assert "Edited the entry" in CliRunner().invoke(app, ["undo"], env=env).output
     for reply in (edited, graded):
         assert "Undone" in CliRunner().invoke(app, ["undo", reply.headers["Rapid-Change"]], env=env).output
     assert read_grades(stage) == {}
+
+
+def test_the_reply_says_that_an_entry_is_on_exposures_that_have_not_arrived(api):
+    def flag(exposure_id: int) -> str:
+        reply = api.post("/log", json={"exposure_id": exposure_id, "flag": "junk", "force": True})
+        return unquote(reply.headers["Rapid-Outcome"])
+
+    assert "not arrived" not in flag(FIRST + 1)
+    assert flag(FIRST + len(FWHMS) + 2).endswith("It has not arrived yet, and the entry will apply then.")
 
 
 def test_a_limit_holds_until_the_next_one_and_leaves_the_others_alone(api):

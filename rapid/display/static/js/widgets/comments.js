@@ -117,7 +117,7 @@ function makeEntry(note, { withExposure, isReplaced, onChange }) {
   const [entry] = note;
   const { flag, verdict } = entry;
   const lacksResults = note.some((one) => one.lacks_results);
-  const grade = verdict === entry.judged ? "verdict confirmed" : `overridden to ${verdict}`;
+  const grade = verdict === entry.judged ? "computed grade confirmed" : `overridden to ${verdict}`;
   const end = `${isReplaced ? "replaced" : "retracted"} by ${namePerson(entry.retracted_by ?? "")}`;
   const parts = [
     el("b", {}, namePerson(entry.author)),
