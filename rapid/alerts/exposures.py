@@ -11,7 +11,14 @@ from payloads.night.sun import NAUTICAL_TWILIGHT_DEG, sun_altitude_deg
 from payloads.verdict.verdict import Action, Judgement
 from rapid.alerts.blind_spots import GRADE, find_blind_spots
 from rapid.alerts.cause_groups import find_group, find_main_group, names_dead_amps
-from rapid.alerts.rhythm import MIN_PAUSE_S, RHYTHM_WINDOW, AnnouncedVisit, Beat, find_cadence_s, find_overdue_time
+from rapid.alerts.rhythm import (
+    MIN_PAUSE_S,
+    RHYTHM_WINDOW,
+    AnnouncedVisit,
+    ExposureTiming,
+    find_cadence_s,
+    find_overdue_time,
+)
 from rapid.base.runtime.clock import utc_now
 from rapid.base.runtime.mappings import get_text
 from rapid.definitions.camera.models import Camera
@@ -272,7 +279,7 @@ class NewestExposures:
     def __init__(self, camera: Camera) -> None:
         self._camera = camera
         self.tonight: list[AlertExposure] = []
-        self._beats: dict[int, Beat] = {}
+        self._timings: dict[int, ExposureTiming] = {}
         """The exposures that make the rhythm, by id. At a fast cadence they are more than those in ``tonight``."""
 
     def is_new(self, exposure_id: int) -> bool:
@@ -302,19 +309,19 @@ class NewestExposures:
             (other for other in by_id.values() if _is_same_night(other, newest)),
             key=lambda other: (other.clock_epoch, other.taken_at, chronological_key(other.exposure_id)),
         )[-MAX_READINGS:]
-        self._update_beats()
+        self._update_timings()
 
-    def _update_beats(self) -> None:
+    def _update_timings(self) -> None:
         for exposure in self.tonight:
-            if exposure.exposure_id not in self._beats:
-                self._beats[exposure.exposure_id] = Beat.from_info(
+            if exposure.exposure_id not in self._timings:
+                self._timings[exposure.exposure_id] = ExposureTiming.from_info(
                     exposure.values, ended_at=exposure.taken_at, is_sky=exposure.is_sky
                 )
         newest_at, ids = self.tonight[-1].taken_at, {exposure.exposure_id for exposure in self.tonight}
-        self._beats = {
-            exposure_id: beat
-            for exposure_id, beat in self._beats.items()
-            if exposure_id in ids or timedelta(0) <= newest_at - beat.ended_at <= RHYTHM_WINDOW
+        self._timings = {
+            exposure_id: timing
+            for exposure_id, timing in self._timings.items()
+            if exposure_id in ids or timedelta(0) <= newest_at - timing.ended_at <= RHYTHM_WINDOW
         }
 
     def _add_master(self, master: AlertExposure) -> None:
@@ -382,11 +389,11 @@ class NewestExposures:
         last_at = max(arrived_at or newest.summarised_at, newest.summarised_at)
         if not timedelta(seconds=MIN_PAUSE_S) <= now - last_at < MAX_TIME_WITHOUT_IMAGE:
             return Reading(at=now, value=0)
-        beats = sorted(self._beats.values(), key=lambda beat: beat.ended_at)
-        is_overdue = now >= find_overdue_time(beats, arrived_at=last_at, visits=visits)
+        timings = sorted(self._timings.values(), key=lambda timing: timing.ended_at)
+        is_overdue = now >= find_overdue_time(timings, arrived_at=last_at, visits=visits)
         if not is_overdue or not self._is_next_image_expected(newest, now - newest.summarised_at):
             return Reading(at=now, value=0)
-        n_cadences = max(int((now - last_at).total_seconds() / find_cadence_s(beats)), 2)
+        n_cadences = max(int((now - last_at).total_seconds() / find_cadence_s(timings)), 2)
         shown_at = to_night_time(last_at, list_clock_readings([newest.values]))
         return Reading(at=now, value=n_cadences, detail=f"{shown_at:%H:%M} UTC")
 

@@ -32,7 +32,7 @@ VISIT_MARGIN = timedelta(minutes=2)
 
 
 @dataclass(frozen=True)
-class Beat:
+class ExposureTiming:
     """What an exposure contributes to the rhythm. ``ended_at`` is in UTC."""
 
     ended_at: datetime
@@ -43,8 +43,8 @@ class Beat:
     group_id: str | None = None
 
     @classmethod
-    def from_info(cls, info: Mapping[str, Any], *, ended_at: datetime, is_sky: bool) -> "Beat":
-        """Return the beat of an exposure, given its stored metadata."""
+    def from_info(cls, info: Mapping[str, Any], *, ended_at: datetime, is_sky: bool) -> "ExposureTiming":
+        """Return the timing of an exposure, given its stored metadata."""
         metadata = StoredMetadata(info)
         ra_deg, dec_deg = metadata.ra_deg, metadata.dec_deg
         pointing_deg = None if ra_deg is None or dec_deg is None else (ra_deg, dec_deg)
@@ -62,17 +62,17 @@ class AnnouncedVisit:
     duration_s: float
 
 
-def find_cadence_s(beats: Sequence[Beat]) -> float:
+def find_cadence_s(timings: Sequence[ExposureTiming]) -> float:
     """Return the usual time between the last exposures, which are given oldest first [s]; at least 1."""
     intervals_s = [
         (later.ended_at - earlier.ended_at).total_seconds()
-        for earlier, later in pairwise(beats[-N_CADENCE_INTERVALS - 1 :])
+        for earlier, later in pairwise(timings[-N_CADENCE_INTERVALS - 1 :])
     ]
-    return max(median(intervals_s or [0.0]), beats[-1].duration_s, 1.0)
+    return max(median(intervals_s or [0.0]), timings[-1].duration_s, 1.0)
 
 
 def find_overdue_time(
-    beats: Sequence[Beat], *, arrived_at: datetime, visits: Iterable[AnnouncedVisit] = ()
+    timings: Sequence[ExposureTiming], *, arrived_at: datetime, visits: Iterable[AnnouncedVisit] = ()
 ) -> datetime:
     """Return the time from which the next image is overdue.
 
@@ -80,21 +80,21 @@ def find_overdue_time(
 
     Parameters
     ----------
-    beats
+    timings
         The exposures of the night, oldest first; at least one.
     arrived_at
         The time at which the newest one arrived.
     """
-    newest = beats[-1]
+    newest = timings[-1]
     # The long darks of the afternoon say nothing about the exposures of the sky.
     recent = [
-        beat
-        for beat in beats
-        if newest.ended_at - beat.ended_at <= RHYTHM_WINDOW and (beat.is_sky or not newest.is_sky)
+        timing
+        for timing in timings
+        if newest.ended_at - timing.ended_at <= RHYTHM_WINDOW and (timing.is_sky or not newest.is_sky)
     ]
-    wait_s = _find_longest_ordinary_pause_s(recent) + max(beat.duration_s for beat in recent)
+    wait_s = _find_longest_ordinary_pause_s(recent) + max(timing.duration_s for timing in recent)
     overdue_at = _add_seconds(arrived_at, wait_s)
-    visit = _find_next_visit(visits, {beat.group_id for beat in recent})
+    visit = _find_next_visit(visits, {timing.group_id for timing in recent})
     if visit is None or visit.announced_at > overdue_at:  # Announcements go on when only the camera has stopped.
         return overdue_at
     begins_at = max(visit.begins_at or visit.announced_at, arrived_at)
@@ -105,10 +105,10 @@ def _add_seconds(moment: datetime, seconds: float) -> datetime:
     return moment + timedelta(seconds=min(seconds, 86_400.0))  # Headers and announcements may give any number.
 
 
-def _find_longest_ordinary_pause_s(beats: Sequence[Beat]) -> float:
+def _find_longest_ordinary_pause_s(timings: Sequence[ExposureTiming]) -> float:
     """Return the longest time without an open shutter that the usual pauses, filter changes and slews explain."""
     pauses_s, filter_changes_s, slews_s = [], [], []
-    for earlier, later in pairwise(beats):
+    for earlier, later in pairwise(timings):
         pause_s = (later.ended_at - earlier.ended_at).total_seconds() - later.duration_s
         pauses_s.append(pause_s)
         if MIN_PAUSE_S / LEARNED_PAUSE_MARGIN < pause_s <= MAX_LEARNED_PAUSE_S:
@@ -122,7 +122,7 @@ def _find_longest_ordinary_pause_s(beats: Sequence[Beat]) -> float:
     return max(MIN_PAUSE_S, LEARNED_PAUSE_MARGIN * learned_s, 2 * usual_s)
 
 
-def _has_slewed(earlier: Beat, later: Beat) -> bool:
+def _has_slewed(earlier: ExposureTiming, later: ExposureTiming) -> bool:
     if earlier.pointing_deg is None or later.pointing_deg is None:
         return False
     (ra_deg, dec_deg), (later_ra_deg, later_dec_deg) = earlier.pointing_deg, later.pointing_deg

@@ -191,7 +191,7 @@ def _judge_cameras(
         describe_pixel_guesses,
         describe_unsolved,
     )
-    from rapid.cli.judge.observers import find_observers_word
+    from rapid.cli.judge.observers import find_observer_decisions
     from rapid.system.standalone.judge import judge_exposures
     from rapid.system.standalone.reporting import ResultCallbacks
 
@@ -206,7 +206,7 @@ def _judge_cameras(
             add_exposure = partial(output.add_exposure, has_pixel_scale=camera_files.camera.has_pixel_scale)
             callbacks = ResultCallbacks(add_exposure, output.add_problem, advance, notes.add, notes.add_detail)
             data_folder, n_earlier = Path(tempfile.mkdtemp(dir=folder)), len(output.exposures)
-            observers = find_observers_word(camera_files.camera.name, camera_files.exposures)
+            observers = find_observer_decisions(camera_files.camera.name, camera_files.exposures)
             if any(observers.limits.values()):
                 print_note("the limits that were set on the Night page apply")
             asyncio.run(

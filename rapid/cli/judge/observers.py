@@ -11,10 +11,10 @@ from rapid.stores.results.store import ResultsStore, open_results
 from rapid.system.running_system import recall_camera, recall_raw_folders
 from rapid.system.settings import make_settings
 from rapid.system.standalone.exposures import FileExposure
-from rapid.system.standalone.observers import ExposureRemarks, ObserversWord
+from rapid.system.standalone.observers import ExposureRemarks, ObserverDecisions
 
 
-def find_observers_word(camera: str, exposures: Sequence[FileExposure]) -> ObserversWord:
+def find_observer_decisions(camera: str, exposures: Sequence[FileExposure]) -> ObserverDecisions:
     """Return what observers have said about some exposures. No database on a server is asked.
 
     Their limits apply if the data folder is that of the camera, or of the exposures' folder.
@@ -22,7 +22,7 @@ def find_observers_word(camera: str, exposures: Sequence[FileExposure]) -> Obser
     try:
         data = make_settings(inherit_from_running_system=False, uses_camera=False).data
         if not (database := data / "results.sqlite").is_file():
-            return ObserversWord()
+            return ObserverDecisions()
         with contextlib.closing(open_results(str(database))) as results:
             # The name of an inferred camera depends on how it was defined.
             stored_camera = camera if results.nights(camera) else recall_camera(data, redis_url=None) or camera
@@ -30,13 +30,13 @@ def find_observers_word(camera: str, exposures: Sequence[FileExposure]) -> Obser
                 stored_camera, _match_exposures(results, stored_camera, exposures)
             )
             if stored_camera != camera and not _lie_in_folders(exposures, recall_raw_folders(data)):
-                return ObserversWord(rows=rows)
+                return ObserverDecisions(rows=rows)
 
             store, days = ObserverLimitStore(results.engine), sorted({one.info.day_obs for one in exposures})
-            return ObserversWord({day_obs: store.list_in_force(stored_camera, day_obs) for day_obs in days}, rows)
+            return ObserverDecisions({day_obs: store.list_in_force(stored_camera, day_obs) for day_obs in days}, rows)
     except RapidError as error:
         print_note(f"the grades and limits that observers have set could not be read: {error.message}")
-        return ObserversWord()
+        return ObserverDecisions()
 
 
 def _lie_in_folders(exposures: Sequence[FileExposure], folders: Sequence[Path]) -> bool:

@@ -13,7 +13,7 @@ from typing import Any
 from pydantic import Field
 
 from payloads.night.sun import find_night_limits
-from rapid.alerts.rhythm import AnnouncedVisit, Beat, find_overdue_time
+from rapid.alerts.rhythm import AnnouncedVisit, ExposureTiming, find_overdue_time
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.arrival_stamp import ArrivalStamp
 from rapid.definitions.exposure.ids import exposure_id_to_day_obs, exposure_id_to_seq_num
@@ -53,7 +53,7 @@ def describe_last_image(
     arrived_at: datetime | None,
     info: Mapping[str, Any],
     is_sky: bool,
-    earlier: Sequence[Beat] = (),
+    earlier: Sequence[ExposureTiming] = (),
     visits: Iterable[AnnouncedVisit] = (),
     current_id: int | None = None,
 ) -> LastImage | None:
@@ -80,7 +80,7 @@ def describe_last_image(
     """
     if arrived_at is None:
         return None
-    newest, stamp = make_beat(info, arrived_at=arrived_at, is_sky=is_sky), ArrivalStamp.from_info(info)
+    newest, stamp = make_timing(info, arrived_at=arrived_at, is_sky=is_sky), ArrivalStamp.from_info(info)
     overdue_delay = find_overdue_time([*earlier, newest], arrived_at=arrived_at, visits=visits) - arrived_at
     # Use the exposure's own time rather than the arrival time, so that a replayed night ends like the real one.
     day_obs = camera.day_obs_at(stamp.observed_at) if camera and stamp else exposure_id_to_day_obs(exposure_id)
@@ -102,11 +102,11 @@ def describe_last_image(
     )
 
 
-def make_beat(info: Mapping[str, Any], *, arrived_at: datetime, is_sky: bool) -> Beat:
+def make_timing(info: Mapping[str, Any], *, arrived_at: datetime, is_sky: bool) -> ExposureTiming:
     """Return what an exposure contributes to the night's rhythm. Without any other time, it ended at its arrival."""
     metadata, stamp = StoredMetadata(info), ArrivalStamp.from_info(info)
     ended_at = stamp.observed_at if stamp else tai_to_utc(metadata.end or metadata.begin) or arrived_at
-    return Beat.from_info(info, ended_at=ended_at, is_sky=is_sky)
+    return ExposureTiming.from_info(info, ended_at=ended_at, is_sky=is_sky)
 
 
 def _find_remaining_night(observed_at: datetime, day_obs: int, camera: Camera | None, *, is_sky: bool) -> timedelta:

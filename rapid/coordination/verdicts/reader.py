@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any
 
 import structlog
 
-from rapid.alerts.rhythm import RHYTHM_WINDOW, AnnouncedVisit, Beat
+from rapid.alerts.rhythm import RHYTHM_WINDOW, AnnouncedVisit, ExposureTiming
 from rapid.base.runtime.clock import utc_now
 from rapid.base.runtime.iterables import group_by
 from rapid.coordination.health.findings import list_findings
@@ -21,7 +21,7 @@ from rapid.coordination.next_visit.store import get_announced
 from rapid.coordination.verdicts.actions import FocusPrediction, has_focuser
 from rapid.coordination.verdicts.currency import Arrival, find_stoppage, has_final_verdict
 from rapid.coordination.verdicts.decide import Situation
-from rapid.coordination.verdicts.last_image import LastImage, describe_last_image, make_beat
+from rapid.coordination.verdicts.last_image import LastImage, describe_last_image, make_timing
 from rapid.coordination.verdicts.situation import CameraSituation, get_situation
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.arrival_stamp import find_newest_exposure, get_clock_epoch
@@ -185,7 +185,7 @@ class SituationAssembler:
         self._summaries = LatestSummaries(results, self._name, run)
         self._arrivals: dict[int, Arrival] = {}
         """When each exposure was first seen and judged. A later summary must not make it new again."""
-        self._beats: dict[int, Beat] = {}
+        self._timings: dict[int, ExposureTiming] = {}
         self._focus_store: FocusStore | None = None
         self._focus: tuple[object, FocusPrediction | None] = None, None
 
@@ -239,18 +239,20 @@ class SituationAssembler:
     ) -> LastImage | None:
         newest = exposures[0]
         newest_id, night = newest.arrival.exposure_id, exposure_id_to_day_obs(newest.arrival.exposure_id)
-        beats = {one: beat for one, beat in self._beats.items() if exposure_id_to_day_obs(one) == night}
+        timings = {one: timing for one, timing in self._timings.items() if exposure_id_to_day_obs(one) == night}
         for exposure in exposures:
             arrival = exposure.arrival
-            if arrival.exposure_id not in beats and arrival.arrived_at and exposure.pipeline:
-                beats[arrival.exposure_id] = make_beat(
+            if arrival.exposure_id not in timings and arrival.arrived_at and exposure.pipeline:
+                timings[arrival.exposure_id] = make_timing(
                     exposure.info, arrived_at=arrival.arrived_at, is_sky=arrival.is_sky
                 )
-        end = max((beat.ended_at for beat in beats.values()), default=utc_now())
-        self._beats = {
-            one: beat for one, beat in beats.items() if one in self._arrivals or end - beat.ended_at <= RHYTHM_WINDOW
+        end = max((timing.ended_at for timing in timings.values()), default=utc_now())
+        self._timings = {
+            one: timing
+            for one, timing in timings.items()
+            if one in self._arrivals or end - timing.ended_at <= RHYTHM_WINDOW
         }
-        earlier = (beat for exposure_id, beat in self._beats.items() if exposure_id != newest_id)
+        earlier = (timing for exposure_id, timing in self._timings.items() if exposure_id != newest_id)
         return describe_last_image(
             newest_id,
             newest.word,
@@ -258,7 +260,7 @@ class SituationAssembler:
             arrived_at=newest.arrival.arrived_at,
             info=newest.info,
             is_sky=newest.arrival.is_sky,
-            earlier=sorted(earlier, key=lambda beat: beat.ended_at),
+            earlier=sorted(earlier, key=lambda timing: timing.ended_at),
             visits=visits,
         )
 

@@ -46,7 +46,7 @@ from rapid.system.standalone.cache_folder import CacheFolder
 from rapid.system.standalone.cache_key import make_key, make_setup_key
 from rapid.system.standalone.exposures import FileExposure, FileProblem
 from rapid.system.standalone.job_cache import CALIBS_FOLDER, PRODUCTS_FOLDER, JobCache, count_new_jobs
-from rapid.system.standalone.observers import ObserversWord
+from rapid.system.standalone.observers import ObserverDecisions
 from rapid.system.standalone.reporting import CalibNotes, HindsightReporter, ResultCallbacks, UnjudgedExposure
 from rapid.system.step_site import make_step_site
 from rapid.system.worker_count import count_default_workers
@@ -67,7 +67,7 @@ async def judge_exposures(
     folder: Path,
     n_workers: int | None,
     solves: bool = False,
-    observers: ObserversWord | None = None,
+    observers: ObserverDecisions | None = None,
     cache: CacheFolder | None = None,
 ) -> None:
     """Judge exposures of one camera, which are given in time order.
@@ -89,7 +89,7 @@ async def judge_exposures(
     """
     camera = exposures[0].camera
     settings = settings.model_copy(update={"camera": camera.name})
-    plan = _Plan(exposures, observers or ObserversWord())
+    plan = _Plan(exposures, observers or ObserverDecisions())
     cache = None if solves else cache  # The solver depends on files and on its timeout.
     setup_key = (
         make_setup_key(camera, settings, {path for one in exposures for path in one.paths.values()}) if cache else ""
@@ -152,7 +152,7 @@ class _Plan:
         The other exposures.
     """
 
-    def __init__(self, exposures: Sequence[FileExposure], observers: ObserversWord) -> None:
+    def __init__(self, exposures: Sequence[FileExposure], observers: ObserverDecisions) -> None:
         self.camera, self.exposures = exposures[0].camera, exposures
         self.batches = {exposure.info.exposure_id: plan_exposure(exposure) for exposure in exposures}
         self.nights = [list(night) for _, night in groupby(exposures, key=lambda exposure: exposure.info.day_obs)]

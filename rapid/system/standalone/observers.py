@@ -20,13 +20,13 @@ _TABLES = {table.name: table for table in (night_log, exposure_exclusion)}
 
 
 @dataclass(frozen=True)
-class ObserversWord:
+class ObserverDecisions:
     """The observers' limits by night, and their rows of the night log and of the exclusions by table."""
 
     limits: Mapping[int, Sequence[ObserverLimit]] = field(default_factory=dict)
     rows: Mapping[str, Sequence[dict[str, Any]]] = field(default_factory=dict)
 
-    def split(self, exposure_ids: Container[int]) -> tuple["ObserversWord", "ObserversWord"]:
+    def split(self, exposure_ids: Container[int]) -> tuple["ObserverDecisions", "ObserverDecisions"]:
         """Return what concerns some exposures, and the rest."""
         theirs, others = (
             {
@@ -35,9 +35,8 @@ class ObserversWord:
             }
             for is_theirs in (True, False)
         )
-        return ObserversWord(rows={name: rows for name, rows in theirs.items() if rows}), ObserversWord(
-            self.limits, others
-        )
+        their_rows = {name: rows for name, rows in theirs.items() if rows}
+        return ObserverDecisions(rows=their_rows), ObserverDecisions(self.limits, others)
 
     def store(self, results: ResultsStore, camera: str) -> None:
         """Write everything into a store that does not have it yet."""

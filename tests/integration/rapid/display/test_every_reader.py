@@ -260,7 +260,7 @@ def play(night: Night, monkeypatch: pytest.MonkeyPatch) -> Iterator[tuple[str, R
     with monkeypatch.context() as patch:
         # Without the visit, the next image of 30 s is overdue from just after its announcement.
         pause_s = (stage.now - stored.gathered_at).total_seconds() + 2 - 30
-        patch.setattr("rapid.alerts.rhythm._find_longest_ordinary_pause_s", lambda _beats: pause_s)
+        patch.setattr("rapid.alerts.rhythm._find_longest_ordinary_pause_s", lambda _timings: pause_s)
         yield "an announced long visit", Reading("bad", True, True)
         patch.setattr("rapid.alerts.rhythm._find_next_visit", lambda *_: None)
         yield "the next image is overdue", Reading(None, None, False)

@@ -25,7 +25,7 @@ from rapid.system.settings import make_settings
 from rapid.system.standalone.batches import JobPool
 from rapid.system.standalone.cache_folder import CacheFolder
 from rapid.system.standalone.judge import judge_exposures
-from rapid.system.standalone.observers import ExposureRemarks, ObserversWord
+from rapid.system.standalone.observers import ExposureRemarks, ObserverDecisions
 from rapid.system.standalone.reporting import ResultCallbacks
 from tests.support.environment import JUDGE_CACHE_VARIABLE, make_clean_environment
 from tests.support.fork_server import run_rapid
@@ -163,7 +163,7 @@ def test_other_limits_and_grades_need_no_measurement(folder, tmp_path):
         }
         NightLog(results.engine).write("Other", 20261120, author="Ann", now=datetime(2026, 11, 21, tzinfo=UTC), **grade)
         rows = ExposureRemarks(results.engine).read("Other", {2026112000001: exposure_id})
-    graded = folder.judge(observers=ObserversWord(rows=rows))
+    graded = folder.judge(observers=ObserverDecisions(rows=rows))
     assert (graded.output[-1]["grade"], graded.output[-1]["cause"]) == ("bad", "Graded Bad by Ann: A satellite.")
     assert graded.measured == set()
     assert folder.judge().output[-1]["grade"] == "good"

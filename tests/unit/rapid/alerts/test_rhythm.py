@@ -4,7 +4,7 @@ from datetime import UTC, datetime, timedelta
 
 import pytest
 
-from rapid.alerts.rhythm import AnnouncedVisit, Beat, find_overdue_time
+from rapid.alerts.rhythm import AnnouncedVisit, ExposureTiming, find_overdue_time
 
 START = datetime(2025, 11, 21, 3, tzinfo=UTC)
 SURVEY = [{}] * 12
@@ -12,16 +12,16 @@ SURVEY = [{}] * 12
 
 def find_wait_s(exposures, visits=()):
     """Return the time from the last exposure until the next is overdue. A visit's times count from that exposure."""
-    beats, now = [], START
+    timings, now = [], START
     for index, changes in enumerate(exposures):
         fields = {"is_sky": True, "duration_s": 30, "physical_filter": "r", "pointing_deg": (0, 0)} | changes
         now += timedelta(seconds=fields.pop("pause_s", 8) + fields["duration_s"])
-        beats.append(Beat(now, group_id=str(index), **fields))
+        timings.append(ExposureTiming(now, group_id=str(index), **fields))
     announced = [
         AnnouncedVisit(group, now + timedelta(seconds=announced_s), None, duration_s)
         for group, announced_s, duration_s in visits
     ]
-    return (find_overdue_time(beats, arrived_at=now, visits=announced) - now).total_seconds()
+    return (find_overdue_time(timings, arrived_at=now, visits=announced) - now).total_seconds()
 
 
 @pytest.mark.parametrize(
