@@ -144,7 +144,7 @@ def test_a_telescope_with_a_focuser_gets_advice_and_no_wavefront_panels(open_pag
         FeatureStore(stage.results.engine).put(summary, features)
     page = open_and_wait(open_page, f"{serve(stage.settings)}/focus/{DAY_OBS}")
     expect(page.locator("main .panel:visible > header h2")).to_have_text(
-        ["Set the focuser to 1.500 mm.", "FWHM by position", "FWHM by temperature"]
+        ["Return the focuser to 1.500 mm.", "FWHM by position", "FWHM by temperature"]
     )
     expect(page.locator("#by-position")).to_have_attribute("data-points", "6")
 

@@ -8,6 +8,7 @@ import { LiveStream, showSources } from "./stream.js";
 
 /** Name the shown night in the page's heading, and lead to it. */
 export function showDay(dayObs) {
+  document.title = document.title.replace(` ${$("#day").textContent} · `, ` ${day(dayObs)} · `);
   setText($("#day"), day(dayObs));
   for (const link of [$("#day"), $("#nav-night")]) link.href = below(`/night/${dayObs ?? ""}`);
 }
