@@ -335,6 +335,7 @@ def test_the_values_of_a_visit_are_cleared_when_it_turns_out_to_be_a_dark(consdb
     dark = make_summary(12, pipeline="dark", image_type="dark", control={"raw_revision": 1}, **counts)
     sink = Delivery(ConsDBClient(consdb.url, token="a-token", instrument="lsstcam"), results, camera="LSSTCam")
     send(sink, results, dark)
+    visit, ccd = consdb.rows["visit1_quicklook", 20261120, 12], consdb.rows["ccdvisit1_quicklook", 20261120, 12, 1]
     assert np.isnan([visit["psf_sigma_median"], visit["psf_sigma_max"], ccd["psf_sigma"]]).all()
     assert (visit["n_psf_star_total"], ccd["n_psf_star"], visit["n_inputs"]) == (0, 0, 3)
     assert consdb.rows["ccdexposure_quicklook", 20261120, 12, 1]["postisr_pixel_median"] == 2.0
