@@ -37,6 +37,8 @@ from rapid.job_queue.restart import order_restart
 
 log = structlog.get_logger()
 
+HEAD_IS_RESET = "RESET"
+
 AUTHOR = "RubinTV"
 SOURCE = "rubintv"
 
@@ -145,9 +147,12 @@ class RubinTVCommands:
             await self._write_readback(key, format_rejection(rejection_reason))
         elif value is not None:
             log.info("command of RubinTV", key=key, value=value)
-            await self._write_readback(
-                key, await self._execute(key, value.strip(), may_predate_election=may_predate_election)
-            )
+            readback = await self._execute(key, value.strip(), may_predate_election=may_predate_election)
+            try:
+                await self._write_readback(key, readback)
+            finally:
+                if readback == HEAD_IS_RESET:  # This comes last, because the restart cancels this task.
+                    self._restart_requested.set()
 
     async def _execute(self, key: str, value: str, *, may_predate_election: bool) -> str:
         """Execute a command and return its readback."""
@@ -162,8 +167,7 @@ class RubinTVCommands:
         if may_predate_election:
             return "RESET: the head had just started"
         log.warning("head is reset", by=AUTHOR)
-        self._restart_requested.set()
-        return "RESET"
+        return HEAD_IS_RESET
 
     async def _apply(self, control: RubinTVControl, text: str) -> str:
         try:
