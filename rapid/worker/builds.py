@@ -63,9 +63,10 @@ class BuildJobs:
 
         if len(gone) == len(inputs.results):
             raise self.raws.explain_loss(job)
+        if gone and job.attempt == 1:  # A second attempt finds a file that was just being moved or edited.
+            raise RawRemovedError("the raw of an input is gone")
         if gone and self._has_better_calib(job, n_inputs=len(inputs.results) - len(gone)):
-            # Fewer would make a worse calib. A second attempt finds a file that was just being moved or edited.
-            raise (RawGoneError if job.attempt > 1 else RawRemovedError)("the raw of an input is gone")
+            raise RawGoneError("the raw of an input is gone")  # Fewer would make a worse calib.
         return self._combine(job, pipeline, camera, inputs.without(gone), locator)
 
     def _has_better_calib(self, job: Job, *, n_inputs: int) -> bool:

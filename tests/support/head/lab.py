@@ -237,7 +237,9 @@ class Lab:
         self.results.put_result(result)
         return result
 
-    def build(self, kind: str, exposures: list[int], run: str = "prompt", **config: Any) -> DetectorResult:
+    def build(
+        self, kind: str, exposures: list[int], run: str = "prompt", *, attempt: int = 1, **config: Any
+    ) -> DetectorResult:
         """Build a calib; every input is processed first, as in a real night."""
         for exposure in exposures:
             if not self.results.results(exposure, run="prompt"):
@@ -245,7 +247,7 @@ class Lab:
         job = self.make_job(
             exposures[-1], f"build_{kind}", tuple(exposures), run, {f"build_{kind}": config} if config else {}
         )
-        result = self.worker.run_job(job).result
+        result = self.worker.run_job(job.model_copy(update={"attempt": attempt})).result
         assert result is not None
         self.results.put_result(result)
         self.results_of_build[kind] = result

@@ -212,11 +212,13 @@ def test_a_first_build_does_without_a_deleted_raw_but_a_second_keeps_the_master(
     for exposure in biases:
         lab.process(exposure)
     lab.taken[biases[gone]][1].unlink()
-    result = lab.build("bias", biases)
+    with pytest.raises(RawRemovedError):  # The file may only be on its way to another folder.
+        lab.build("bias", biases)
+    result = lab.build("bias", biases, attempt=2)
     assert (result.exposure, result.metrics["inputs_excluded"]) == (biases[-1], f"{biases[gone]}: its raw is gone")
 
     with pytest.raises(RawGoneError):
-        lab.build("bias", biases)
+        lab.build("bias", biases, attempt=2)
 
 
 def test_a_campaign_does_not_wait_for_a_raw_that_was_measured_and_then_deleted(lab):
