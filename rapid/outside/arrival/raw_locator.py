@@ -229,6 +229,9 @@ class RawLocator:
         # After a site has been copied, the recorded path leads to the files of the original.
         if is_object or all(map(recorded.is_relative_to, self._folders[:1])):
             yield raw.file
+        last_seen = _to_file(raw.version.uri) if raw.version and raw.version.uri else raw.file
+        if last_seen != raw.file and any(map(Path(last_seen).is_relative_to, self._folders[:1])):
+            yield last_seen
         if self._list_exposure is not None:
             listed = self._list_exposure(raw.exposure)
             uri = (listed.guiders if raw.is_guider else listed.raws).get(raw.detector)
