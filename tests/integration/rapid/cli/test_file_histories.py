@@ -11,6 +11,7 @@ import json
 import os
 import random
 import shutil
+from dataclasses import replace
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
 
@@ -258,6 +259,19 @@ def test_roles_find_a_raw_that_was_renamed_into_a_folder_of_another_date(make_si
         with pytest.raises(NotFoundError):
             locator.read(locator.describe_job(second, "quicklook", 0, str(replaced)))
     assert site.run("status", site.raws).stdout.endswith("4 raws: 3 used, 1 merged\n")
+
+
+def test_a_raw_that_was_renamed_and_edited_is_found_where_the_head_last_saw_it(make_site):
+    site = make_site(0)
+    exposure_id, original = min(site.objects), site.list_files()[0]
+    renamed = original.rename(site.raws / "renamed.fits")
+    fits.setval(renamed, "OBSERVER", value="somebody")
+    with contextlib.closing(open_results(str(site.data / "results.sqlite"))) as results:
+        store = EnqueuedRawStore(results.engine)
+        version = replace(store.get("History", exposure_id).contents["0"], uri=str(renamed))
+        store.put("History", exposure_id, EnqueuedRaws(contents={"0": version}))
+        locator = raw_locator.RawLocator.for_role(load_camera(str(site.camera_file)), results, str(site.raws))
+        assert [locator.locate(raw) for raw in locator.list_measured(exposure_id)] == [str(renamed)]
 
 
 def test_a_copy_with_another_name_and_time_is_found_in_an_archive(make_site):
