@@ -135,7 +135,7 @@ apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
   name: rapid-rollback
-  annotations: {argocd.argoproj.io/compare-options: IgnoreExtraneous, argocd.argoproj.io/sync-options: Prune=false, helm.sh/resource-policy: keep}
+  annotations: {argocd.argoproj.io/compare-options: IgnoreExtraneous, argocd.argoproj.io/sync-options: Prune=false}
 spec:
   podSelector:
     matchLabels: {app.kubernetes.io/component: rollback}
@@ -254,8 +254,11 @@ rules:
   resources: [statefulsets, deployments]
   verbs: [list]
 - apiGroups: [apps]
-  resources: [replicasets]
+  resources: [replicasets, deployments]
   verbs: [deletecollection]
+- apiGroups: [apps]
+  resources: [statefulsets]
+  verbs: [patch]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding
@@ -900,7 +903,7 @@ kind: Deployment
 metadata:
   name: rapid-rollback-0018-2
   labels: {app.kubernetes.io/component: rollback, app.kubernetes.io/name: rapid, app.kubernetes.io/part-of: rapid, rapid/follows: 0018-2}
-  annotations: {argocd.argoproj.io/compare-options: IgnoreExtraneous, argocd.argoproj.io/sync-options: Prune=false, helm.sh/resource-policy: keep}
+  annotations: {argocd.argoproj.io/compare-options: IgnoreExtraneous, argocd.argoproj.io/sync-options: Prune=false}
 spec:
   replicas: 1
   revisionHistoryLimit: 1

@@ -2,8 +2,15 @@
 {{- $formats := .Files.Get "files/formats.txt" | trim }}
 {{- $selector := dict "app.kubernetes.io/component" "rollback" "rapid/follows" $formats }}
 {{- $labels := merge (include "rapid.labels" . | printf "{%s}" | fromYaml) $selector }}
-{{- /* Neither Helm nor Argo CD removes these objects when it rolls back. */}}
-{{- $kept := dict "helm.sh/resource-policy" "keep" "argocd.argoproj.io/sync-options" "Prune=false" "argocd.argoproj.io/compare-options" "IgnoreExtraneous" }}
+{{- /* Argo CD leaves these objects when it rolls back, and deletes them with the application. */}}
+{{- $kept := dict "argocd.argoproj.io/sync-options" "Prune=false" "argocd.argoproj.io/compare-options" "IgnoreExtraneous" }}
+{{- /* Helm would keep them even after `helm uninstall`, so they belong to an account that every version has. */}}
+{{- /* A first installation does not find that account, and has no version to go back to. Argo CD looks nothing up. */}}
+{{- $owners := list }}
+{{- with (lookup "v1" "ServiceAccount" .Release.Namespace "rapid-head").metadata }}
+{{- $_ := set $kept "helm.sh/resource-policy" "keep" }}
+{{- $owners = list (dict "apiVersion" "v1" "kind" "ServiceAccount" "name" .name "uid" .uid) }}
+{{- end }}
 {{- /* It has the account, the image and the mounts with which a head migrates, and the probes of a head. */}}
 {{- $pod := (include "rapid.pod" (dict "root" . "role" "head" "values" .Values.roles.head) | fromYaml).spec }}
 {{- $container := merge (first $pod.initContainers) (pick (first $pod.containers) "ports" "startupProbe" "livenessProbe" "readinessProbe") }}
@@ -19,6 +26,9 @@ metadata:
   name: rapid-rollback-{{ $formats }}
   labels: {{ toJson $labels }}
   annotations: {{ toJson $kept }}
+  {{- with $owners }}
+  ownerReferences: {{ toJson . }}
+  {{- end }}
 spec:
   replicas: 1
   revisionHistoryLimit: 1
@@ -35,6 +45,9 @@ kind: NetworkPolicy
 metadata:
   name: rapid-rollback
   annotations: {{ toJson $kept }}
+  {{- with $owners }}
+  ownerReferences: {{ toJson . }}
+  {{- end }}
 spec:
   podSelector: {matchLabels: {app.kubernetes.io/component: rollback}}
   policyTypes: [Egress]

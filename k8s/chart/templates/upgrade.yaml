@@ -27,7 +27,9 @@ metadata: {name: rapid-upgrade}
 rules:
   - {apiGroups: [""], resources: [pods], verbs: [list, watch, deletecollection]}
   - {apiGroups: [apps], resources: [statefulsets, deployments], verbs: [list]}
-  - {apiGroups: [apps], resources: [replicasets], verbs: [deletecollection]}
+  - {apiGroups: [apps], resources: [replicasets, deployments], verbs: [deletecollection]}
+  # While an upgrade is blocked, the partition of a group keeps its older workers at work.
+  - {apiGroups: [apps], resources: [statefulsets], verbs: [patch]}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding

@@ -259,6 +259,10 @@ class Cluster:
             self._apps.delete_collection_namespaced_replica_set, label_selector=f"{ALL_PODS_SELECTOR},{selector}"
         )
 
+    def delete_deployments(self, selector: str) -> None:
+        """Delete those of our Deployments that match a label selector, with their pods."""
+        self._call(self._apps.delete_collection_namespaced_deployment, label_selector=f"{ALL_PODS_SELECTOR},{selector}")
+
     # Requests
 
     def _call(self, send: Callable[..., T], *names: str, is_eviction: bool = False, **options: Any) -> T:

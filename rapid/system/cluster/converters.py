@@ -6,6 +6,8 @@ from rapid.system.cluster.models import Pod, Workload, WorkloadKind
 
 COMPONENT_LABEL = "app.kubernetes.io/component"
 FORMATS_LABEL = "rapid/formats"
+FOLLOWS_LABEL = "rapid/follows"
+"""The label with the formats that a pod takes back after a rollback."""
 REVISION_LABEL, TEMPLATE_LABEL = "controller-revision-hash", "pod-template-hash"
 """The labels that name the template of a StatefulSet's pod, and of a Deployment's."""
 UNREACHABLE_NODE_REASON = "DeletionByTaintManager"
@@ -30,6 +32,7 @@ def read_workload(api_object: Any, kind: WorkloadKind) -> Workload:
         generation=api_object.metadata.generation or 0,
         observed_generation=(status.observed_generation if status else 0) or 0,
         revision=getattr(status, "update_revision", "") or "",
+        former_revision=getattr(status, "current_revision", "") or "",
         formats=(api_object.spec.template.metadata.labels or {}).get(FORMATS_LABEL, ""),
         pools=settings.get("RAPID_POOLS", ""),
         pinned=settings.get("RAPID_PINNED", ""),

@@ -34,6 +34,7 @@ class Workload(FrozenModel):
     generation: int = 0
     observed_generation: int = 0
     revision: str = Field(default="", description="For a StatefulSet: its newest version.")
+    former_revision: str = Field(default="", description="For a StatefulSet: the last version that all its pods had.")
     formats: str = Field(default="", description="The formats of the stores that its newest version uses.")
     pools: str = ""
     """The setting ``pools`` of its workers: the pools whose jobs they run."""
@@ -41,14 +42,17 @@ class Workload(FrozenModel):
     """The setting ``pinned`` of its workers: the detectors that are assigned to each."""
 
     @property
+    def is_status_current(self) -> bool:
+        """Whether its controller has seen its present specification."""
+        return self.observed_generation >= self.generation
+
+    @property
     def is_settled(self) -> bool:
         """Whether all desired pods are ready and have the right version."""
         n_to_update = (
             max(self.n_desired - self.partition, 0) if self.kind is WorkloadKind.STATEFUL_SET else self.n_desired
         )
-        return (
-            self.observed_generation >= self.generation and self.ready == self.n_desired and self.updated >= n_to_update
-        )
+        return self.is_status_current and self.ready == self.n_desired and self.updated >= n_to_update
 
 
 class Pod(FrozenModel):

@@ -13,8 +13,7 @@ from rapid.system.cluster.models import Pod, Workload
 
 def is_updating(group: Workload) -> bool:
     """Return whether a group of workers has pods to replace, by a status that describes its present template."""
-    is_status_current = group.observed_generation >= group.generation
-    return group.component == "worker" and is_status_current and group.updated < group.n_desired - group.partition
+    return group.component == "worker" and group.is_status_current and group.updated < group.n_desired - group.partition
 
 
 def find_outdated_pods(group: Workload, pods: Iterable[Pod]) -> list[Pod]:

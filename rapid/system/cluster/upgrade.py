@@ -1,6 +1,6 @@
 """Stop the pods of an older version, before the data that they use change their format.
 
-Each role's pod has a label with the formats of its version. The workloads themselves are not changed: their controllers
+Each role's pod has a label with the formats of its version. The workloads keep their sizes and templates: their controllers
 replace the stopped pods with new ones, which wait for the migration. So an interrupted upgrade has nothing to restore.
 """
 
@@ -16,7 +16,14 @@ from rapid.job_queue.rebuild import is_outdated
 from rapid.stores.results.engine import needs_migration
 from rapid.stores.results.migrations import NEWEST_REVISION
 from rapid.system.cluster.api import Cluster, connect, find_namespace
-from rapid.system.cluster.converters import COMPONENT_LABEL, FORMATS_LABEL, REVISION_LABEL, TEMPLATE_LABEL
+from rapid.system.cluster.converters import (
+    COMPONENT_LABEL,
+    FOLLOWS_LABEL,
+    FORMATS_LABEL,
+    REVISION_LABEL,
+    TEMPLATE_LABEL,
+)
+from rapid.system.cluster.held_workers import hold_workers, release_workers
 from rapid.system.cluster.models import Pod, Workload
 from rapid.system.settings import RoleSettings
 from rapid.system.starting import open_async_job_queue, open_results_with_retries, open_with_retries
@@ -31,6 +38,9 @@ WAITING_ROLES = ("head", "worker", "gather", "publish")
 
 STOP_TIMEOUT_S = 600.0
 """Time to wait for the new manifests, and again for the old pods to end."""
+
+HOLD_AFTER_S = 20.0
+"""Time after which an upgrade counts as blocked. Until then, the new manifests may still be arriving."""
 
 LOST_AFTER = timedelta(seconds=30)
 """Time after the end of its grace period from which a pod counts as lost. A node that works has killed it by then."""
@@ -61,7 +71,7 @@ def stop_old_pods(
 
     The label of the formats comes from the chart, so an older image can have it too. A pod therefore also counts as old if
     its workload has another image by now. Pods on lost nodes are not waited for. Should one still reach the results store,
-    the migration itself waits for it.
+    the migration itself waits for it. While something is in the way, the older workers are kept at work.
 
     Raises
     ------
@@ -74,6 +84,8 @@ def stop_old_pods(
     def stop_and_list(pods: list[Pod], groups: list[Workload]) -> list[str]:
         if old_groups := [group.name for group in groups if _makes_old_pods(group)]:
             raise RefusedError(f"nothing is migrated, because {', '.join(old_groups)} went back to another version")
+        if held_groups := release_workers(cluster, groups):
+            return held_groups
         old_pods = [pod for pod in pods if _is_old(pod, groups) and not is_lost(pod)]
         if running := [pod for pod in old_pods if not pod.is_terminating]:
             report(f"stopping {pluralize(running, 'pod')} of another version")
@@ -82,12 +94,24 @@ def stop_old_pods(
         return [pod.name for pod in old_pods]
 
     def list_obstacles(pods: list[Pod], groups: list[Workload]) -> list[str]:
-        return _list_unready_groups(groups) or (_list_old_images(pods, groups) if is_store_outdated else [])
+        return _list_unready_groups(groups) or _list_old_images(pods, groups, is_store_outdated=is_store_outdated)
+
+    def hold_and_list(pods: list[Pod], groups: list[Workload]) -> list[str]:
+        if obstacles := list_obstacles(pods, groups):
+            hold_workers(cluster, pods, [group for group in groups if group.formats == FORMATS], report=report)
+        return obstacles
 
     what = f"all roles need this version's image, and its chart or manifests with the label {FORMATS_LABEL}={FORMATS}"
-    wait_for_none(cluster, list_obstacles, timeout_s=timeout_s, what=what)
+    try:
+        wait_for_none(cluster, list_obstacles, timeout_s=min(HOLD_AFTER_S, timeout_s), what=what)
+    except StoreError as error:
+        report(error.message)
+        wait_for_none(cluster, hold_and_list, timeout_s=timeout_s, what=what)
+
     cluster.delete_replica_sets(_OLD_ROLES_SELECTOR)
     wait_for_none(cluster, stop_and_list, timeout_s=timeout_s, what="the pods of the other version must end")
+    if is_store_outdated:  # This version's pod can take the stores back to any earlier release.
+        cluster.delete_deployments(f"{COMPONENT_LABEL}=rollback,{FOLLOWS_LABEL}!={FORMATS}")
 
 
 def _makes_old_pods(group: Workload) -> bool:
@@ -107,15 +131,27 @@ def _delete_templates(cluster: Cluster, hashes: set[str]) -> None:
             cluster.delete_pods(f"{label} in ({values})")
 
 
-def _list_old_images(pods: list[Pod], groups: list[Workload]) -> list[str]:
-    """Return the workloads whose own image is ready with the outdated store, for which that of this version would wait."""
+def _list_old_images(pods: list[Pod], groups: list[Workload], *, is_store_outdated: bool) -> list[str]:
+    """Return the workloads whose image is of an older version.
+
+    Such an image runs under older manifests too, or it is ready with an outdated store, for which this version would wait.
+    """
+    roles = [pod for pod in pods if pod.component in ROLES and not pod.is_terminating]
+    own_images = {group.image for group in groups if group.component == "head"}
+    old_images = {pod.image for pod in roles if pod.formats != FORMATS} - own_images
     ready = {
-        (pod.group, pod.image) for pod in pods if pod.is_ready and pod.formats == FORMATS and not pod.is_terminating
+        (pod.group, pod.image)
+        for pod in roles
+        if pod.is_ready and pod.formats == FORMATS and pod.component in WAITING_ROLES
     }
+
+    def is_old(group: Workload) -> bool:
+        return group.image in old_images or (is_store_outdated and (group.name, group.image) in ready)
+
     return [
         f"{group.kind} {group.name}, whose image {group.image} is of an older version"
         for group in groups
-        if group.component in WAITING_ROLES and group.n_desired and (group.name, group.image) in ready
+        if group.component in ROLES and group.n_desired and is_old(group)
     ]
 
 
@@ -123,7 +159,7 @@ def _list_unready_groups(groups: list[Workload]) -> list[str]:
     return [
         f"{group.kind} {group.name}"
         for group in groups
-        if _makes_old_pods(group) or (group.component in ROLES and group.observed_generation < group.generation)
+        if _makes_old_pods(group) or (group.component in ROLES and not group.is_status_current)
     ]
 
 

@@ -554,6 +554,11 @@ def test_a_new_head_stops_all_old_roles_while_no_new_one_is_ready(plane: Control
             stop_old_pods(head, timeout_s=0.5, report=print)
         assert old_uids <= {pod.uid for pod in cluster.pods()}
 
+        apply_version(plane, "rapid:new", is_old=False, only=BACKLOG)
+        wait_until(lambda: any(pod.group == BACKLOG and pod.image == "rapid:new" for pod in cluster.pods()))
+        with pytest.raises(StoreError, match="waiting for Deployment rapid-gather"):
+            stop_old_pods(head, timeout_s=0.5, report=print)
+
         apply_version(plane, "rapid:new", is_old=False)
         stop_old_pods(head, timeout_s=TIMEOUT_S, report=print)
         assert set(list_roles()) <= {("rapid:new", FORMATS)}

@@ -32,6 +32,8 @@ class Namespace:
     def delete_replica_sets(self, _selector):
         pass
 
+    delete_deployments = delete_replica_sets
+
     def delete_pods(self, _selector):
         self.pods = [pod for pod in self.pods if pod.is_terminating]
 
@@ -60,6 +62,14 @@ def test_a_leftover_workload_is_named_and_nothing_is_stopped():
     with pytest.raises(StoreError, match=r"waiting for Deployment leftover$"):
         stop_old_pods(namespace, timeout_s=1, report=print)
     assert namespace.pods == [OLD_HEAD]
+
+
+def test_an_old_image_is_named_before_its_new_pod_is_ready():
+    old_worker = Pod(name="old-worker", component="worker", image="rapid")
+    namespace = Namespace([OLD_HEAD, old_worker], [make_group("workers", FORMATS)])
+    with pytest.raises(StoreError, match="workers, whose image rapid is of an older version"):
+        stop_old_pods(namespace, timeout_s=1, report=print)
+    assert namespace.pods == [OLD_HEAD, old_worker]
 
 
 def test_a_rollback_ends_the_upgrade():
