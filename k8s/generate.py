@@ -10,7 +10,7 @@ from typing import Any
 
 import yaml
 
-from rapid.config import list_variables
+from rapid.config import list_former_variables, list_variables
 from rapid.system.cluster.upgrade import FORMATS
 from rapid.system.settings import RoleSettings
 
@@ -179,7 +179,11 @@ def make_setting_names() -> str:
 def make_chart_files() -> dict[Path, str]:
     """Return what the chart takes from the code."""
     folder = K8S / "chart" / "files"
-    return {folder / "settings.txt": make_setting_names(), folder / "formats.txt": f"{FORMATS}\n"}
+    return {
+        folder / "settings.txt": make_setting_names(),
+        folder / "former-settings.yaml": yaml.safe_dump(list_former_variables()),
+        folder / "formats.txt": f"{FORMATS}\n",
+    }
 
 
 def make_files() -> dict[Path, str]:

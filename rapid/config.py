@@ -23,6 +23,7 @@ from pydantic_settings import BaseSettings, SettingsConfigDict, SettingsError
 from rapid.base.runtime.mappings import drop_keys, drop_none
 from rapid.base.runtime.settings_file import CONFIG_VARIABLE as CONFIG_VARIABLE
 from rapid.base.runtime.settings_file import FOUND_VARIABLE, explain_distrust
+from rapid.base.text.former_keys import FORMER_KEYS
 from rapid.base.text.known_names import find_closest
 from rapid.base.text.site_files import read_text, read_yaml
 from rapid.base.text.typed_values import find_misreading
@@ -127,6 +128,7 @@ def load_settings(
         field and contains no secret.
     """
     variables = os.environ if environment is None else environment
+    _refuse_former_variables(variables)
     if file is None and variables.get(CONFIG_VARIABLE):
         file = Path(expand_home(variables[CONFIG_VARIABLE]))
     values = read_config_file(file, settings_class) if file is not None else {}
@@ -152,6 +154,13 @@ def load_settings(
         raise ConfigurationError(field_name, f"{_variable_name(field_name)} is not valid JSON") from None
     _remember_secrets(settings)
     return settings
+
+
+def _refuse_former_variables(variables: Mapping[str, str]) -> None:
+    """Refuse a setting that is given only under its former name, because its default would then apply unnoticed."""
+    for former, current in list_former_variables().items():
+        if former in variables and current not in variables:
+            raise ConfigurationError("settings", f"rename {former} to {current}")
 
 
 def _remember_secrets(settings: BaseSettings) -> None:
@@ -193,6 +202,12 @@ def list_variables(*settings_classes: type[BaseSettings]) -> set[str]:
         for name in settings_class.model_fields:
             valid_names |= {_variable_name(name), f"{_variable_name(name)}_FILE"}
     return valid_names
+
+
+def list_former_variables() -> dict[str, str]:
+    """Return the present environment variable of each setting that was renamed, by its former one."""
+    renamed = FORMER_KEYS["settings"].items()
+    return {_variable_name(former): _variable_name(name) for former, name in renamed if name and "." not in former}
 
 
 def unknown_variables(*settings_classes: type[BaseSettings], environment: Mapping[str, str] | None = None) -> list[str]:

@@ -162,6 +162,10 @@ class TruncatedRawError(RawError):
     code = "raw_truncated"
 
 
+class UnwrittenRawError(TruncatedRawError):
+    """A raw was given its full length, but some of its pixels have not been written."""
+
+
 class CorruptRawError(RawError):
     """A raw's structure is inconsistent (bad header card, wrong table, impossible compression tile)."""
 

@@ -27,6 +27,7 @@ from rapid.gather.afterburner import add_afterburner, note_failed_steps
 from rapid.gather.decide import summarise
 from rapid.gather.kept_results import find_unchanged, keep_marks, keep_results
 from rapid.gather.mosaics import add_mosaics, add_pending_mosaics, is_slow_to_draw
+from rapid.gather.stale_headers import note_stale_filters
 from rapid.gather.verdict import add_verdict
 from rapid.job_queue.models import PROMPT, GatherJob
 from rapid.stores.products.naming import summary_key
@@ -157,6 +158,7 @@ class SummaryMaker:
         neighbours, stage = self._list_neighbours(summary), self._steps_of(summary.pipeline)
 
         summary.metrics = note_failed_steps(result.provenance for result in detector_results) | summary.metrics
+        note_stale_filters(summary, detector_results)
         self._add_mosaics(summary, detector_results, may_be_read=bool(stage.code.steps))
         self._add_field_metrics(summary, detector_results)
         self._run_steps((*stage.steps, *self._steps), summary)

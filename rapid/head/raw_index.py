@@ -71,6 +71,10 @@ class RawIndex:
         is_processed = record.pipelines <= complete.keys() and detectors <= set[int]().union(*complete.values())
         return record.contents if is_processed else {}
 
+    def has_raws(self) -> bool:
+        """Return whether any raw of the camera has ever been enqueued."""
+        return self._records.has_records(self._camera.name)
+
     def list_enqueued_in_night(self, day_obs: int) -> dict[int, EnqueuedRaws]:
         """Return the enqueued raws of an observing day, by exposure id."""
         return self._records.of_night(self._camera.name, day_obs)

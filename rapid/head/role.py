@@ -33,7 +33,7 @@ from rapid.head.services.protocol import LeaderContext, ServiceSettings
 from rapid.head.services.registry import SERVICES
 from rapid.job_queue.address_watch import count_moves
 from rapid.job_queue.client import AsyncJobQueue
-from rapid.job_queue.data_loss import read_data_id, record_data_loss
+from rapid.job_queue.data_loss import is_unused, read_data_id, record_data_loss
 from rapid.job_queue.leadership import Leadership
 from rapid.job_queue.rebuild import rebuild_if_outdated
 from rapid.stores.results.newest import read_latest_summaries
@@ -135,6 +135,8 @@ class Head:
 
     async def _notice_data_loss(self) -> None:
         """Record a loss if Redis was emptied or replaced since the last election. Either ends the leader's term."""
+        if await self._job_queue.execute(is_unused) and await asyncio.to_thread(self._enqueued_raws.has_raws):
+            await self._job_queue.execute(record_data_loss)  # The head that enqueued them may have ended too.
         data = await self._job_queue.execute(read_data_id), count_moves(self._job_queue.connection.url)
         if self._known_data not in {None, data}:
             await self._job_queue.execute(record_data_loss)

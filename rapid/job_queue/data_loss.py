@@ -17,6 +17,11 @@ def read_data_id(prefix: str) -> RedisOperation[bytes]:
     return bytes(data_id)
 
 
+def is_unused(prefix: str) -> RedisOperation[bool]:
+    """Return whether no head of any version has used the server since it was last emptied."""
+    return not (yield Command(("EXISTS", f"{prefix}data_id", f"{prefix}fence")))
+
+
 def record_data_loss(prefix: str) -> RedisOperation[None]:
     """Record that the data were lost just now."""
     yield Command(("SET", f"{prefix}data_lost", utc_now().isoformat(), "EX", REPORTED_FOR_S))

@@ -43,6 +43,11 @@
 {{- include "rapid.refuseMisspelling" (dict "name" (trimSuffix "_FILE" $name) "known" $settings "where" "settings") }}
 {{- end }}
 {{- end }}
+{{- range $former, $name := $.Files.Get "files/former-settings.yaml" | fromYaml }}
+{{- if and (hasKey $all.settings $former) (not (hasKey $all.settings $name)) }}
+{{- fail (printf "settings: rename %s to %s" $former $name) }}
+{{- end }}
+{{- end }}
 {{- if eq (toString .roles.publish.replicas) "0" }}
 {{- range $name, $value := $all.settings }}
 {{- if and $value (regexMatch "^RAPID_(ALERTS|NOTIFY|PUBLISH_(AOS|BUTLER|CONSDB|INFLUX|POINTING|RUBINTV|SASQUATCH|WEBHOOK))(_FILE)?$" $name) }}

@@ -386,8 +386,7 @@ class _DirectoryWatcher:
         unchanged_since_s = previous.unchanged_since_s if previous else now_s
         # Our clock may differ from the file server's. Use the longer of the time we observed and the file's own age.
         unchanged_s = max(now_s - unchanged_since_s, snapshot.idle_s)
-        is_unwritten = snapshot.header is not None and snapshot.header.has_unwritten_pixels
-        state = FileState(snapshot.writer, snapshot.problem, unchanged_s, has_unwritten_pixels=is_unwritten)
+        state = FileState(snapshot.writer, snapshot.problem, unchanged_s, snapshot.has_unwritten_pixels)
         action, wait_s = decide_file(state, self._source.settle_times)
         if action is FileAction.WAIT:
             self._check_later(path, _PendingFile(snapshot.stat_signature, unchanged_since_s, now_s + wait_s))

@@ -155,6 +155,11 @@ def has_unwritten_pixels(samples: Sequence[bytes], image: Hdu) -> bool:
     return all(are_zero[-2:])
 
 
+def is_unsigned(image: Hdu) -> bool:
+    """Return whether an image stores unsigned integers as FITS prescribes, so that zero bytes mean half of the range."""
+    return image.header.get("BZERO") in {2**15, 2**31}
+
+
 def _hash_samples(samples: Sequence[bytes]) -> str:
     return blake2b(b"".join(samples), digest_size=12).hexdigest() if samples else ""
 

@@ -11,7 +11,7 @@ from functools import partial
 from pathlib import Path
 
 from rapid.definitions.camera.models import Camera
-from rapid.errors import RawError, TruncatedRawError, UnreadableRawError, UnsupportedFormatError
+from rapid.errors import RawError, TruncatedRawError, UnreadableRawError, UnsupportedFormatError, UnwrittenRawError
 from rapid.outside.arrival.decide import FileKind, WriterState
 from rapid.outside.arrival.models import RawHeader, RawVersion
 from rapid.outside.arrival.range_reader import RangedBytes, read_numbered_header, read_sidecar
@@ -50,6 +50,11 @@ class FileSnapshot:
     sensors: frozenset[str] | None = None
     problem: RawError | None = None
     fingerprint_text: str = ""
+
+    @property
+    def has_unwritten_pixels(self) -> bool:
+        """Whether the file has its full length, but zero bytes in place of pixels."""
+        return isinstance(self.problem, UnwrittenRawError) or bool(self.header and self.header.has_unwritten_pixels)
 
 
 def make_raw_version(path: str, stat_signature: FileStatSignature, fingerprint_text: str = "") -> RawVersion:

@@ -43,8 +43,15 @@ from rapid.errors import (
     RapidError,
     TruncatedRawError,
     UndatedRawError,
+    UnwrittenRawError,
 )
-from rapid.outside.arrival.fingerprint import SAMPLE_BYTES, Fingerprint, has_unwritten_pixels, sample_pixels
+from rapid.outside.arrival.fingerprint import (
+    SAMPLE_BYTES,
+    Fingerprint,
+    has_unwritten_pixels,
+    is_unsigned,
+    sample_pixels,
+)
 from rapid.outside.arrival.models import RawHeader
 from rapid.outside.arrival.packed_images import sample_unpacked_pixels
 from rapid.outside.arrival.segment_count import check_segments, count_segments
@@ -274,6 +281,8 @@ def _read_header(
     samples = samples or [end_bytes]
     images = () if is_stand_in or has_rubin_headers(raw_camera) else metadata.images
     is_unwritten = bool(images) and has_unwritten_pixels(samples, images[-1])
+    if is_unwritten and is_unsigned(images[-1]):  # In other images, zero bytes are measured as an incomplete readout.
+        raise UnwrittenRawError("the file has its full length, but some of its pixels were never written")
     return replace(
         raw,
         fingerprint=Fingerprint.from_samples(

@@ -103,6 +103,10 @@ class EnqueuedRawStore(SqlStore):
         rows = self._fetch(_OF_EXPOSURE, {"camera": camera, "exposure": exposure})
         return _row_to_raws(rows[0]) if rows else EnqueuedRaws()
 
+    def has_records(self, camera: str) -> bool:
+        """Return whether any exposure of a camera has a record."""
+        return bool(self._fetch(sa.select(_COLUMNS.exposure).filter_by(camera=camera).limit(1)))
+
     def find_by_pixels(self, camera: str, digests: Collection[str]) -> list[int]:
         """Return the exposures with any of some values of `EnqueuedRaws.pixel_digest`."""
         rows = self._fetch(sa.select(_COLUMNS.camera, _COLUMNS.exposure).where(_COLUMNS.pixel_digest.in_(digests)))

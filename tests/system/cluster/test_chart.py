@@ -170,6 +170,7 @@ def test_the_list_of_secrets_has_the_format_of_phalanx():
     [
         ("roles.haed.replicas=2", "haed"),
         ("settings.RAPID_DRIAN_S=30", "did you mean RAPID_DRAIN_S"),
+        ("settings.RAPID_LEAD_TTL_S=30", "rename RAPID_LEAD_TTL_S to RAPID_LEADER_LEASE_S"),
         ("settings.RAPID_TOKENS_FILE=/x", "did you mean RAPID_TOKEN"),
         ("workers.science.pools={sceince}", "did you mean science"),
         ("scalingPolicies[0].group=rapid-worker-backlog,scalingPolicies[0].pools={biuld}", "did you mean build"),

@@ -35,6 +35,7 @@ from rapid.system.standalone.exposures import read_exposures
 from rapid.worker.run import PipelineRunner, RawInput
 from tests.support.outside.bucket import Bucket
 from tests.support.outside.other_programs import BEGIN, HEADER, inspect_raw_file, make_pixels, write
+from tests.support.waiting import async_wait_until
 
 pytestmark = pytest.mark.filterwarnings("ignore:Callback with id:RuntimeWarning")
 
@@ -288,6 +289,20 @@ async def test_a_preallocated_file_arrives_once_it_is_filled(tmp_path, camera, w
     (root / "light.fits").write_bytes(whole)
     filled = (await watched.count(2))[-1]
     assert (filled.uri, filled.replaces) == (str(root / "light.fits"), None)
+
+
+async def test_a_preallocated_file_that_stays_unfilled_is_quarantined_until_it_is_filled(tmp_path, camera, watch):
+    whole = write(tmp_path / "whole.fits").read_bytes()
+    (root := tmp_path / "raws").mkdir()
+    (root / "light.fits").write_bytes(whole[:40_000].ljust(len(whole), b"\0"))
+    watched = watch(DirectorySource(root, camera=camera, settle_times=SettleTimes(settle_s=0.1, open_s=0.2)))
+    await async_wait_until(lambda: watched.quarantined or watched.raws)
+    assert [(record.code, "never written" in record.reason) for record in watched.quarantined] == [
+        ("raw_truncated", True)
+    ]
+    (root / "light.fits").write_bytes(whole)
+    await async_wait_until(lambda: watched.raws)
+    assert [raw.uri for raw in watched.raws] == [str(root / "light.fits")]
 
 
 @pytest.mark.parametrize("timespec", ["milliseconds", "seconds"])
