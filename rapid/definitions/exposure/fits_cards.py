@@ -1,11 +1,15 @@
 """Write FITS headers quickly. A general-purpose writer takes milliseconds for a header of twenty cards."""
 
+import re
 from collections.abc import Iterable
 
 BLOCK_BYTES = 2880
 """Size of a FITS block in bytes."""
 CARD_BYTES = 80
 """Size of a header card in bytes."""
+NUMBER_WIDTH = 20
+"""Width in which a number is right-aligned, unless a long key leaves less room."""
+_STANDARD_KEY = re.compile(r"[A-Z0-9_-]{0,8}")
 CardValue = str | int | float | bool | None
 Cards = Iterable[tuple[str, CardValue, str]]
 """Header cards as key, value and comment."""
@@ -13,16 +17,17 @@ Cards = Iterable[tuple[str, CardValue, str]]
 
 def card_text(key: str, value: CardValue, comment: str = "") -> str:
     """Return a header card of any length as readable text."""
-    name = f"{key:<8}" if len(key) <= 8 and key == key.upper() and " " not in key else f"HIERARCH {key}"
+    name = f"{key:<8}" if _STANDARD_KEY.fullmatch(key) else f"HIERARCH {key}"
+    width = min(NUMBER_WIDTH, max(CARD_BYTES - len(name) - 2, 0))
     if value is None:
         text = f"{name}= "
     elif isinstance(value, bool):
-        text = f"{name}= {'T' if value else 'F':>20}"
+        text = f"{name}= {'T' if value else 'F':>{width}}"
     elif isinstance(value, int):
-        text = f"{name}= {value:>20d}"
+        text = f"{name}= {value:>{width}d}"
     elif isinstance(value, float):
         number = repr(float(value)).replace("e", "E")
-        text = f"{name}= {number:>20}"
+        text = f"{name}= {number:>{width}}"
     else:
         quoted = value.replace("'", "''")
         text = f"{name}= '{quoted:<8}'"

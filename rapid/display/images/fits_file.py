@@ -15,12 +15,12 @@ import numpy as np
 from numpy.typing import NDArray
 
 from payloads.measured import get_number
+from rapid.definitions.exposure.fits_cards import BLOCK_BYTES, CardValue, header
 from rapid.display.images.fits_checksum import BLANK_CHECKSUM, encode_checksum, sum_words
 from rapid.display.images.fits_wcs import make_wcs_cards
 
 Cards = Mapping[str, Any]
 
-FITS_BLOCK_BYTES = 2880
 CHUNK_PX = 1 << 16
 """Number of pixels encoded at a time, which bounds the memory that a slow client can tie up."""
 OWN_FILE_PATTERN = rb"(?s)SIMPLE  =.{,5760}(?:RAWSHA  =|CREATOR = 'Rapid Analysis')"
@@ -85,7 +85,7 @@ class FitsCcd:
         chunk = pixels.flat[start : start + CHUNK_PX]
         if plane is not Plane.MASK and (scale := self.cards.get("FLATSCAL")):
             chunk *= np.float32(scale if plane is Plane.IMAGE else scale**2)
-        padding = -pixels.nbytes % FITS_BLOCK_BYTES if start + CHUNK_PX >= pixels.size else 0
+        padding = -pixels.nbytes % BLOCK_BYTES if start + CHUNK_PX >= pixels.size else 0
         return chunk.astype(chunk.dtype.newbyteorder(">")).tobytes() + bytes(padding)
 
     def encode(self, planes: Mapping[Plane, NDArray[Any]]) -> Iterator[bytes]:
@@ -124,15 +124,17 @@ def encode_missing_ccd(name: str, reason: str) -> bytes:
 
 
 def _encode_header(cards: Cards, *, data_sum: int = 0) -> bytes:
-    from astropy.io import fits  # Imported here to keep the display's startup fast.
+    values = {key: _to_card_value(value) for key, value in cards.items()}
 
-    header = fits.Header()
-    for key, value in cards.items():
-        is_text = isinstance(value, str) and not (value.isascii() and value.isprintable())
-        is_standard = re.fullmatch(r"[A-Z0-9_-]{1,8}", key)
-        header[key if is_standard else f"HIERARCH {key}"] = (
-            value.encode("unicode_escape").decode() if is_text else value
-        )
-    header["CHECKSUM"], header["DATASUM"] = BLANK_CHECKSUM, str(data_sum)
-    header["CHECKSUM"] = encode_checksum(sum_words([header.tostring().encode()], data_sum))
-    return str(header.tostring()).encode()
+    def encode(checksum: str) -> bytes:
+        with_sums = values | {"CHECKSUM": checksum, "DATASUM": str(data_sum)}
+        return header((key, value, "") for key, value in with_sums.items())
+
+    return encode(encode_checksum(sum_words([encode(BLANK_CHECKSUM)], data_sum)))
+
+
+def _to_card_value(value: Any) -> CardValue:
+    if isinstance(value, str):
+        return value if value.isascii() and value.isprintable() else value.encode("unicode_escape").decode()
+    plain: CardValue = value.item() if isinstance(value, np.generic) else value
+    return plain

@@ -51,3 +51,18 @@ def test_every_hdu_has_valid_checksums(shape):
     data = b"".join([encode_exposure_header(CARDS), *ccd.encode(planes), encode_missing_ccd("B", "no raw")])
     with fits.open(io.BytesIO(data)) as hdus:
         assert [(hdu.verify_checksum(), hdu.verify_datasum()) for hdu in hdus] == [(1, 1)] * 5
+
+
+def test_astropy_reads_every_kind_of_card():
+    cards = {
+        "K" * 56: 1234567890,
+        "A.B": 1e-05,
+        "OBSERVER": "O'Neil, " * 20 + "Grün",
+        "NCOMBINE": np.int64(3),
+        "SCALE": np.float32(0.5),
+        "SHUTTER": np.True_,
+    }
+    with fits.open(io.BytesIO(encode_exposure_header(cards)), checksum=True) as hdus:
+        hdus.verify("exception")
+        values = [hdus[0].header[key] for key in cards]
+    assert values == [1234567890, 1e-05, "O'Neil, " * 20 + "Gr\\xfcn", 3, 0.5, True]
