@@ -1,5 +1,6 @@
 """The `rapid` command line."""
 
+import contextlib
 import sys
 from pathlib import Path
 from typing import Annotated, TextIO, cast
@@ -7,9 +8,10 @@ from typing import Annotated, TextIO, cast
 import typer
 
 from rapid.base.runtime.offline import keep_astropy_offline
+from rapid.base.runtime.process_start import with_rare_collections
 from rapid.base.text.plain_text import PlainOutput, format_error_message
 from rapid.cli.commands import COMMAND_WORDS, SHOWS_ALL_COMMANDS, RapidGroup
-from rapid.cli.config_option import use_settings_file
+from rapid.cli.config_option import list_command_words, move_option_first, use_settings_file
 from rapid.cli.options import parse_path
 from rapid.cli.timeouts import exit_if_abandoned
 from rapid.errors import RapidError
@@ -23,6 +25,24 @@ REDIS_PROBLEMS = {
     "RAPID_REDIS_URL points to it.",
 }
 """What a failed connection to Redis means for the user, by the class name of the error."""
+
+SHORT_COMMANDS = frozenset(
+    {
+        "alerts",
+        "baselines",
+        "config",
+        "control",
+        "exclude",
+        "export",
+        "focus",
+        "jobs",
+        "night",
+        "process",
+        "status",
+        "undo",
+    }
+)
+"""The commands that spend most of their time starting. None of them serves HTTP or starts roles."""
 
 app = typer.Typer(
     name="rapid",
@@ -84,11 +104,16 @@ def main() -> None:
     sys.stderr = cast(TextIO, RedactedOutput(sys.stderr))
     keep_astropy_offline()
     try:
-        _run_command()
+        with with_rare_collections() if _is_short(sys.argv[1:]) else contextlib.nullcontext():
+            _run_command()
     except SystemExit as end:
         if not isinstance(end.code, str):
             exit_if_abandoned(end.code or 0)
         raise
+
+
+def _is_short(arguments: list[str]) -> bool:
+    return not SHORT_COMMANDS.isdisjoint(list_command_words(move_option_first(arguments))[:1])
 
 
 def _run_command() -> None:

@@ -12,7 +12,7 @@ from typing import Any
 import typer
 from typer.core import TyperGroup
 
-from rapid.cli.config_option import OPTION, move_option_first
+from rapid.cli.config_option import list_command_words, move_option_first
 from rapid.cli.placeholders import use_plain_placeholders
 from rapid.cli.repeated_options import STRICT_COMMANDS, refuse_repeated_options
 from rapid.cli.shared_options import add_shared_options
@@ -149,7 +149,7 @@ class RapidGroup(FullSummaryGroup):
     def parse_args(self, ctx: Any, args: list[str]) -> list[str]:
         """Parse the command line, in which ``--config`` may also follow the command."""
         args = move_option_first(args)
-        ctx.meta[COMMAND_WORDS] = args[2:] if args[:1] == [OPTION] else list(args)
+        ctx.meta[COMMAND_WORDS] = list_command_words(args)
         return super().parse_args(ctx, args)
 
     def list_sections(self, ctx: Any) -> dict[str, list[str]]:

@@ -20,6 +20,11 @@ SIMULATIONS = (("demo",), ("replay", "simulate"), ("replay", "play"))
 """Commands that ignore a file in the current folder, so that a simulation cannot reach a site's stores or phones."""
 
 
+def list_command_words(arguments: Sequence[str]) -> list[str]:
+    """Return the arguments from the command's name onwards, after `move_option_first` has ordered them."""
+    return list(arguments[2:] if OPTION in arguments[:1] else arguments)
+
+
 def move_option_first(arguments: Sequence[str]) -> list[str]:
     """Move ``--config FILE`` before the command, where it is defined. ``--config SETTING=VALUE`` belongs to the command.
 

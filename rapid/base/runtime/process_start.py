@@ -15,6 +15,9 @@ SINGLE_THREAD_ENV = dict.fromkeys(
 )
 """Environment that limits numerical libraries to one thread, because many processes share the cores."""
 
+N_OBJECTS_PER_RARE_COLLECTION = 100_000
+"""Number of new objects between two garbage collections in a short command. Python's default is 700 to 2000."""
+
 DEFER_BUILD_VARIABLE = "_RAPID_DEFER_BUILD"
 """Variable that `rapid.documents` reads when it is imported. It is not a user setting."""
 
@@ -69,6 +72,22 @@ def with_startup() -> Iterator[None]:
     finally:
         os.environ.pop(DEFER_BUILD_VARIABLE, None)
         end_startup()
+
+
+@contextlib.contextmanager
+def with_rare_collections() -> Iterator[None]:
+    """Run a command that spends most of its time starting, and is never told that it is ready.
+
+    Garbage is still collected, because such a command may also watch a night, or process a folder.
+    """
+    thresholds = gc.get_threshold()
+    with with_startup():
+        gc.set_threshold(N_OBJECTS_PER_RARE_COLLECTION)
+        gc.enable()
+        try:
+            yield
+        finally:
+            gc.set_threshold(*thresholds)
 
 
 def is_starting() -> bool:
