@@ -8,8 +8,9 @@ import inspect
 import math
 import os
 import sys
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
+from functools import cached_property
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
@@ -18,7 +19,7 @@ import pytest
 from rapid.stores.results.store import open_results_in
 
 if TYPE_CHECKING:
-    from replay.recording.models import RecordedSummary, Recording
+    from replay.recording.models import OutputTable, RecordedSummary, Recording
     from replay.simulated.plan import PlannedExposure
 
 __all__ = ["PlayedNight", "play_night", "rapid_night"]
@@ -105,8 +106,6 @@ class PlayedNight:
 
     Attributes
     ----------
-    recording
-        Results, summaries and invariants, as `rapid replay check` compares them.
     failures
         Jobs that failed permanently: rows of the results store, with ``code`` and ``message``. Failed optional steps
         follow, with the code ``step_failed``.
@@ -114,11 +113,21 @@ class PlayedNight:
         Raws, products, results and logs of the system.
     """
 
-    recording: "Recording"
+    _played: "Recording"
     failures: list[dict[str, Any]]
     folder: Path
     pipeline: str | None = None
     truth: "Mapping[int, PlannedExposure]" = field(default_factory=dict)
+    _publish: "Callable[[], list[OutputTable]]" = list
+
+    @cached_property
+    def recording(self) -> "Recording":
+        """Results, summaries, outputs and invariants, as `rapid replay check` compares them.
+
+        A simulated night is published only when this is first read, because most tests never look at the outputs.
+        """
+        self._played.outputs += self._publish()
+        return self._played
 
     def assert_matches(
         self,
@@ -176,7 +185,7 @@ class PlayedNight:
             Raised if no result has it; the message lists the known metrics.
         """
         selected = pipeline or self.pipeline
-        tables = [table for table in self.recording.results if selected in {None, table.pipeline}]
+        tables = [table for table in self._played.results if selected in {None, table.pipeline}]
         values = {
             (table.exposure, detector): table.metrics[name][index]
             for table in tables
@@ -193,7 +202,7 @@ class PlayedNight:
     @property
     def summaries(self) -> "list[RecordedSummary]":
         """The newest summary of each exposure and pipeline."""
-        return self.recording.summaries
+        return self._played.summaries
 
     @property
     def is_complete(self) -> bool:
@@ -223,7 +232,7 @@ def play_night(folder: Path, monkeypatch: pytest.MonkeyPatch, **options: Any) ->
     """Play a night in a new folder. The options and their defaults are those of the marker."""
     from rapid.errors import RapidError
     from replay.playing.night import replay_night
-    from replay.playing.system import SystemOptions
+    from replay.playing.system import ReplaySystem, SystemOptions
     from replay.recording.dead_letters import list_failed_steps
 
     if unknown := sorted(options.keys() - MARKER_DEFAULTS.keys()):
@@ -240,11 +249,14 @@ def play_night(folder: Path, monkeypatch: pytest.MonkeyPatch, **options: Any) ->
         settings = dict(options["settings"] or {})
         if options["telemetry"]:
             settings["telemetry"] = _serve_telemetry(definitions, options["telemetry"], night, settings)
+        systems: list[ReplaySystem] = []
+        is_compared = options["recording"] is not None
         replayed = replay_night(
             night,
             folder,
             rate=options["rate"],
-            options=SystemOptions(n_workers=options["workers"], settings=settings or None),
+            options=SystemOptions(n_workers=options["workers"], settings=settings or None, with_outputs=is_compared),
+            on_end=systems.append,
             stall_s=options["stall_s"],
         )
     except RapidError as error:
@@ -256,7 +268,7 @@ def play_night(folder: Path, monkeypatch: pytest.MonkeyPatch, **options: Any) ->
     if options["strict"] and any(replayed.manifest.invariants.values()):
         pytest.fail(f"{MARKER}: the system violated invariants\n{_describe_violations(night, replayed)}", pytrace=False)
     _pending_notes.extend(replayed.manifest.notes)
-    return PlayedNight(replayed, failures, folder, pipeline, replayed.exposures)
+    return PlayedNight(replayed, failures, folder, pipeline, replayed.exposures, systems[0].publish_later)
 
 
 def _serve_telemetry(

@@ -116,6 +116,8 @@ class Supervisor:
     embedded
         Start a Valkey server in the data folder, with the password of the settings or a generated one. If
         false, the setting ``redis_url`` is used.
+    with_publisher
+        Whether to run `rapid publish` if the settings name a destination.
     publisher_module
         A module to run in place of `rapid publish`, whether the settings name a destination or not.
     backoff_s, max_backoff_s
@@ -148,6 +150,7 @@ class Supervisor:
         pool_workers: Mapping[str, int] | None = None,
         embedded: bool = True,
         with_display: bool = True,
+        with_publisher: bool = True,
         publisher_module: str = "",
         backoff_s: float = INITIAL_BACKOFF_S,
         max_backoff_s: float = MAX_BACKOFF_S,
@@ -164,7 +167,7 @@ class Supervisor:
         names = [*_make_process_names("head", n_heads), *_make_process_names("gather", n_gathers)]
         if with_display:
             names.append("display")
-        if not publisher_module and has_destinations(settings):
+        if with_publisher and not publisher_module and has_destinations(settings):
             names.append("publish")
         if needs_ingest(settings):
             names.append("ingest")

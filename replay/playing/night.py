@@ -42,6 +42,7 @@ def replay_night(
     stall_s: float = STALL_S,
     on_step: Callable[[PlayProgress], None] = lambda _progress: None,
     wrap_target: Callable[[ReplaySystem, RawTarget], RawTarget] = lambda _system, target: target,
+    on_end: Callable[[ReplaySystem], None] = lambda _system: None,
     clock: NightClock | None = None,
     is_load_test: bool = False,
 ) -> Recording:
@@ -59,6 +60,8 @@ def replay_night(
         Maximum pause between two events [s].
     wrap_target
         Function that wraps the target of the raws.
+    on_end
+        Called with the system once the night has its results.
     clock
         A clock with which the caller can pause or seek; by default, a new one with the speed ``rate``.
     is_load_test
@@ -178,6 +181,7 @@ def replay_night(
             if system.refusal:
                 raise RawError(system.refusal)
             result = system.outcome(recording, delivered, system_target=system_target)
+        on_end(system)
 
         problems = [*system.problems, *player.progress.problems, *injector.problems]
         if problems:

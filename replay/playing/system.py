@@ -5,6 +5,7 @@ import time
 from collections.abc import Callable, Container, Iterable, Iterator, Mapping
 from dataclasses import dataclass, replace
 from datetime import UTC, datetime
+from functools import partial
 from pathlib import Path
 from typing import Any, Self
 
@@ -197,6 +198,7 @@ class ReplaySystem:
             n_heads=0 if self.options.has_in_process_head else self.options.n_heads or 1,
             n_gathers=self.options.n_gathers or 1,
             with_display=self.options.with_display,
+            with_publisher=not self.settings.shadow,  # Without duties, it would have nothing to send.
             publisher_module=PUBLISHER_MODULE if self._records_outputs else "",
             # Each worker serves every pool, because more processes would take longer to start than a short night lasts.
             pool_workers=dict.fromkeys(find_dedicated_pools(default_pipeline_registry(), camera=self.camera.name), 0),
@@ -215,6 +217,8 @@ class ReplaySystem:
         self.deliveries: DeliveryLog | None = None
         """If it is set, the first raw that the head refuses ends all waits, unless this log has it as damaged."""
         self.refusal = ""
+        self.publish_later: Callable[[], list[OutputTable]] = list
+        """Returns the outputs that a night without ``with_outputs`` lacks. It works after the system has stopped."""
         self._loop_times_s: list[float] = []
 
     def __enter__(self) -> Self:
@@ -458,10 +462,14 @@ class ReplaySystem:
         return result if recording.has_faults else self._confirm_alerts(result)
 
     def _get_outputs(self, task: OutputsTask) -> list[OutputTable]:
-        if self.has_stalled or not self.options.with_outputs:
+        if self.has_stalled:
+            return []
+        publish = partial(publish_stored_night, task, settings=self.settings, stall_s=self.stall_s)
+        if not self.options.with_outputs:
+            self.publish_later = publish
             return []
         if not self.settings.shadow:  # The caller has asked for the real destinations.
-            return publish_stored_night(task, settings=self.settings, stall_s=self.stall_s)
+            return publish()
 
         self._publisher.submit(task)
         try:

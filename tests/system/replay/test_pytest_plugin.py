@@ -48,6 +48,9 @@ def test_sky(rapid_night):
     assert not rapid_night.is_complete
     with pytest.raises(KeyError, match="sky_adu"):
         rapid_night.metric("moon_adu")
+
+    assert not (rapid_night.folder / "data/logs/publish.log").exists()
+    assert "rubintv" in {table.destination for table in rapid_night.recording.outputs}
 """
 
 
