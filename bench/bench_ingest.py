@@ -18,16 +18,16 @@ sys.path.insert(0, str(Path(__file__).parents[1]))
 
 from rapid.definitions.camera.store import load_camera
 from rapid.ingest import store
-from rapid.ingest.butler_writer import ButlerWriter
-from rapid.ingest.inspect_raw import inspect_raw
-from rapid.ingest.role import IngestBatchSettings, Ingester
 from rapid.job_queue.client import AsyncJobQueue
 from rapid.job_queue.valkey import EmbeddedValkey
 from rapid.outside.arrival.decide import SettleTimes
 from rapid.outside.arrival.directory import DirectorySource
-from rapid.outside.butler import records
-from rapid.outside.butler.repository import RepositorySettings, day_span, exposure_span, open_repository
-from rapid.outside.butler.uris import to_butler
+from rapid.rubin.butler import records
+from rapid.rubin.butler.repository import RepositorySettings, day_span, exposure_span, open_repository
+from rapid.rubin.butler.uris import to_butler
+from rapid.rubin.ingest.butler_writer import ButlerWriter
+from rapid.rubin.ingest.inspect_raw import inspect_raw
+from rapid.rubin.ingest.role import IngestBatchSettings, Ingester
 from tests.support.raws import make_raw, raw_name
 
 CAMERA = load_camera("LSSTCam")

@@ -9,7 +9,7 @@ from pathlib import Path
 import sqlalchemy as sa
 from sky_raws import DAY_OBS
 
-from rapid.publish.rubintv.keys import image_key
+from rapid.rubin.rubintv.keys import image_key
 from rapid.stores.results.migrations import METADATA
 from rapid.stores.retention.products import classify_product
 from rapid.stores.retention.stored_sizes import DatabaseSize

@@ -12,7 +12,7 @@ import yaml
 
 from rapid.config import list_former_variables, list_variables
 from rapid.system.cluster.upgrade import FORMATS
-from rapid.system.settings import RoleSettings
+from rapid.system.role_settings import get_settings_class
 
 K8S = Path(__file__).parent
 HEADER = "# Generated from k8s/chart by `make manifests`. Do not edit.\n"
@@ -172,7 +172,7 @@ def make_overlay(name: str) -> dict[str, str]:
 
 def make_setting_names() -> str:
     """Return the variables of all settings, by which the chart recognises a misspelt one."""
-    names = {name.removesuffix("_FILE") for name in list_variables(RoleSettings)}
+    names = {name.removesuffix("_FILE") for name in list_variables(get_settings_class())}
     return "".join(f"{name}\n" for name in sorted(names))
 
 

@@ -7,17 +7,18 @@ file named by ``RAPID_REDIS_URL_FILE``, which is how orchestrators mount secrets
 message suggests the closest valid one.
 """
 
+import json
 import os
 import re
 from collections.abc import Mapping
 from dataclasses import dataclass
 from pathlib import Path
 from types import UnionType
-from typing import Any, TypeVar, Union, get_args, get_origin
+from typing import Annotated, Any, TypeVar, Union, get_args, get_origin
 
-from pydantic import BaseModel, SecretStr, ValidationError, ValidationInfo, field_validator
+from pydantic import BaseModel, BeforeValidator, ConfigDict, SecretStr, ValidationError, ValidationInfo, field_validator
 from pydantic.fields import FieldInfo
-from pydantic_core import PydanticUndefined
+from pydantic_core import PydanticCustomError, PydanticUndefined
 from pydantic_settings import BaseSettings, SettingsConfigDict, SettingsError
 
 from rapid.base.runtime.mappings import drop_keys, drop_none
@@ -52,7 +53,9 @@ MAX_SECRET_BYTES = 64 * 1024
 class Settings(BaseSettings):
     """Base class of every role's settings."""
 
-    model_config = SettingsConfigDict(env_prefix=PREFIX, extra="forbid", frozen=True, case_sensitive=False)
+    model_config = SettingsConfigDict(
+        env_prefix=PREFIX, extra="forbid", frozen=True, case_sensitive=False, defer_build=True
+    )
 
     @field_validator("*", mode="before")
     @classmethod
@@ -69,6 +72,42 @@ class Settings(BaseSettings):
             return str(value)
         is_path = isinstance(value, Path) or (isinstance(value, str) and types & {str, Path})
         return expand_home(str(value)) if is_path and str(value).startswith("~") else value
+
+
+class SettingsGroup(BaseModel):
+    """Base class of the settings that one part or one adapter owns. Each field is a setting of the whole system."""
+
+    model_config = ConfigDict(frozen=True, defer_build=True)
+
+
+def _join_list(value: Any) -> Any:
+    is_list = isinstance(value, list) and all(type(item) in {str, int} for item in value)
+    return ",".join(map(str, value)) if is_list else value
+
+
+def _parse_json_mapping(value: Any) -> Any:
+    """Parse a mapping that is given as JSON text, as in a ``RAPID_..._FILE``. It may contain a password."""
+    if not isinstance(value, str) or not value:
+        return value or {}
+    try:
+        return json.loads(value)
+    except ValueError:
+        raise PydanticCustomError("json", "must be a mapping in JSON") from None
+
+
+CommaSeparated = Annotated[str, BeforeValidator(_join_list)]
+"""The type of a setting with several words, which a YAML file may give as a list."""
+
+MappingSetting = Annotated[dict[str, Any], BeforeValidator(_parse_json_mapping)]
+"""The type of a setting that is a mapping; see `read_table`."""
+
+
+@dataclass(frozen=True)
+class KeysOf:
+    """The annotation of a `MappingSetting` with a login. ``rapid config`` hides the values of keys that its model lacks."""
+
+    model: str
+    """The model, as ``module:name``."""
 
 
 def expand_home(path: str) -> str:

@@ -237,7 +237,9 @@ def report_missing(
 
     with Stores(camera, data=data, raws=raws) as stores:
         settings, camera_definition, results = stores.settings, stores.camera, stores.results
-        raw_listing = open_listing(settings.raws, camera_definition, ingest_run=settings.ingest_run, results=results)
+        raw_listing = open_listing(
+            settings.raws, camera_definition, adapter_settings=settings.adapter_settings, results=results
+        )
         stored_nights = frozenset(results.list_days(camera_definition.name))
         reports = [
             find_missing_results(day, results=results, camera=camera_definition, listing=raw_listing, run=run)

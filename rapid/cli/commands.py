@@ -1,6 +1,7 @@
 """The table of `rapid` commands. A command's module is imported only when the command is used, for a quick start.
 
-A new command needs a line in `COMMANDS`, and its name in `SECTIONS`.
+A new command needs a line in `COMMANDS`, and its name in `SECTIONS`. Another package registers a function or a
+Typer group in the entry-point group ``rapid.commands``; the name ``calib.import`` adds a command to the group ``calib``.
 """
 
 import sys
@@ -13,9 +14,11 @@ import typer
 from typer.core import TyperGroup
 
 from rapid.cli.config_option import list_command_words, move_option_first
+from rapid.base.runtime import plugins
 from rapid.cli.placeholders import use_plain_placeholders
 from rapid.cli.repeated_options import STRICT_COMMANDS, refuse_repeated_options
 from rapid.cli.shared_options import add_shared_options
+from rapid.errors import ConfigurationError
 
 COMMAND_WORDS = "rapid.command_words"
 """The key in a context's ``meta`` of the arguments from the command's name onwards."""
@@ -78,7 +81,6 @@ COMMANDS = {
     "gather": CommandEntry("Run a gather: combine CCD results into verdicts.", "rapid.cli.roles:gather"),
     "display": CommandEntry("Run the display: the web pages.", "rapid.cli.roles:display"),
     "publish": CommandEntry("Publish results to RubinTV, ConsDB and others.", "rapid.cli.publish:publish"),
-    "ingest": CommandEntry("Ingest raws into a Butler repository.", "rapid.cli.ingest:ingest"),
 }
 
 SHOWS_ALL_COMMANDS = "rapid.shows_all_commands"
@@ -90,7 +92,7 @@ SECTIONS = {
     "Calibration": ("calib", "export", "exclude", "catalogue", "template"),
     "Processing": ("process", "request", "campaign", "import", "control", "jobs", "pipeline", "patterns", "visit"),
     "Operations": ("undo", "cleanup", "cluster", "migrate", "sinks", "replay", "acl", "warm-up"),
-    "Roles": ("head", "worker", "gather", "display", "publish", "ingest"),
+    "Roles": ("head", "worker", "gather", "display", "publish"),
 }
 """The commands under each heading of `rapid --help-all`. A role is a long-running process with one task."""
 
@@ -116,13 +118,38 @@ class FullSummaryGroup(TyperGroup):
         return {"Commands": [name for name, command in self.commands.items() if not command.hidden]}
 
 
+def list_plugin_commands() -> list[str]:
+    """Return the names of the top-level commands that packages register."""
+    return [name for name in plugins.list_entry_points(plugins.COMMANDS) if "." not in name and name not in COMMANDS]
+
+
 def add_command(app: typer.Typer, name: str) -> None:
     """Load a command or a group, and add it to an app."""
-    command = resolve_name(COMMANDS[name].target)
-    if isinstance(command, typer.Typer):
-        app.add_typer(command, name=name, cls=FullSummaryGroup)
-    else:
+    command = resolve_name(COMMANDS[name].target) if name in COMMANDS else _load_plugin(name)
+    if not isinstance(command, typer.Typer):
         app.command(name)(add_shared_options(command))
+        return
+
+    taken = {registered.name for registered in command.registered_commands}
+    for full_name in plugins.list_entry_points(plugins.COMMANDS):
+        group, _, subcommand = full_name.partition(".")
+        if group == name and subcommand and subcommand not in taken:
+            typer.Typer.command(command, subcommand)(add_shared_options(_load_plugin(full_name)))
+    app.add_typer(command, name=name, cls=FullSummaryGroup)
+
+
+def _load_plugin(name: str) -> Any:
+    """Return a package's command. One that cannot be imported says so when it is run, so that the others still work."""
+    try:
+        return plugins.load_entry(plugins.COMMANDS, name)
+    except ConfigurationError as error:
+        reason = error
+
+    def refuse() -> None:
+        """Report why this command cannot be loaded."""
+        raise reason
+
+    return refuse
 
 
 class LazyCommands(UserDict[str, Any]):
@@ -144,7 +171,7 @@ class RapidGroup(FullSummaryGroup):
 
     def __init__(self, *, commands: Any = None, **kwargs: Any) -> None:
         super().__init__(commands={}, **kwargs)
-        self.commands = LazyCommands(dict.fromkeys(COMMANDS) | (commands or {}))
+        self.commands = LazyCommands(dict.fromkeys([*COMMANDS, *list_plugin_commands()]) | (commands or {}))
 
     def parse_args(self, ctx: Any, args: list[str]) -> list[str]:
         """Parse the command line, in which ``--config`` may also follow the command."""
@@ -157,6 +184,7 @@ class RapidGroup(FullSummaryGroup):
         shown = list(SECTIONS.items())[: None if ctx.meta.get(SHOWS_ALL_COMMANDS) else 1]
         sections = {heading: [name for name in names if name in self.commands] for heading, names in shown}
         listed = {name for names in SECTIONS.values() for name in names}
+        listed.update(() if ctx.meta.get(SHOWS_ALL_COMMANDS) else list_plugin_commands())
         return sections | {"Other commands": [name for name in self.commands if name not in listed]}
 
     def get_summary(self, name: str) -> str:

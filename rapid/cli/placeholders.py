@@ -9,8 +9,7 @@ _TYPE = re.compile(r" <(?:list\[)?(?P<name>.*?)\]?>(?:\.\.\.)?")
 WORD_BY_PARAMETER = {
     "data": "FOLDER", "raws": "FOLDER", "redis": "URL", "redis_url": "URL", "consdb": "URL", "host": "ADDRESS", "port": "PORT",
     "metrics_port": "PORT", "timeout": "SECONDS", "timeout_s": "SECONDS", "requirements": "FILE", "rules": "FILE",
-    "camera": "NAME", "reason": "TEXT", "rubintv": "URL", "butler": "REPOSITORY",
-    "publish_rubintv": "URL", "publish_consdb": "URL", "publish_butler": "REPOSITORY", "ingest_rules": "FILE",
+    "camera": "NAME", "reason": "TEXT", "ingest_rules": "FILE",
 }  # fmt: skip
 _WORD_BY_TYPE = {"int": "N", "float": "NUMBER", "path": "PATH", "datetime": "TIME"}
 

@@ -1,26 +1,18 @@
 """`rapid publish`: send results to RubinTV (the observatory's image pages), ConsDB (its database) and other systems."""
 
 import asyncio
-from pathlib import Path
 from typing import Annotated, Any
 
 import typer
 
-from rapid.cli.options import make_option, read_day
+from rapid.cli.adapter_options import list_adapter_options
+from rapid.cli.options import read_day
 from rapid.cli.output import print_json
 from rapid.cli.roles import ROLE_OPTIONS, run_role
 from rapid.cli.shared_options import add_options
 
 
-@add_options(
-    publish_rubintv=make_option("--rubintv", "RubinTV's bucket: s3://... or a directory [RAPID_PUBLISH_RUBINTV]."),
-    publish_consdb=make_option("--consdb", "ConsDB's REST server [RAPID_PUBLISH_CONSDB]."),
-    publish_butler=make_option("--butler", "Butler repository for results [RAPID_PUBLISH_BUTLER]."),
-    publish_channels=make_option(
-        "--channels", "YAML file with your own RubinTV channels [RAPID_PUBLISH_CHANNELS].", Path
-    ),
-    **ROLE_OPTIONS,
-)
+@add_options(**list_adapter_options("publish"), **ROLE_OPTIONS)
 def publish(
     night: Annotated[
         list[int] | None,
@@ -40,7 +32,7 @@ def publish(
     Publish a past night again: rapid publish --camera LSSTCam --rubintv s3://rubintv --night 20261120
     """
     if not night:
-        run_role("publish:run_publish", **overrides)
+        run_role("rapid.system.publish:run_publish", **overrides)
         return
     from rapid.system.logs import configure_logs
     from rapid.system.publish import publish_nights
@@ -48,8 +40,8 @@ def publish(
 
     settings = make_settings(inherit_from_running_system=True, uses_camera=True, **overrides)
     configure_logs(format_=settings.log_format, level=settings.log_level)
-    with_consdb = bool(overrides["publish_consdb"])
-    outcome = asyncio.run(publish_nights(settings, night or [], timeout_s=timeout_s, with_consdb=with_consdb))
+    given = [name for name, value in overrides.items() if value]
+    outcome = asyncio.run(publish_nights(settings, night or [], timeout_s=timeout_s, given=given))
     print_json(outcome)
     if not outcome["is_complete"]:
         raise typer.Exit(1)

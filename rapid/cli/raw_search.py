@@ -29,7 +29,7 @@ def open_locator(stores: Stores, archives: Sequence[Path] = ()) -> RawLocator:
     @cache
     def list_night(day_obs: int) -> dict[int, ExposureRaws]:
         raws = "" if list_folders(settings.raws) else settings.raws
-        listing = open_listing(raws, stores.camera, ingest_run=settings.ingest_run, results=stores.results)
+        listing = open_listing(raws, stores.camera, adapter_settings=settings.adapter_settings, results=stores.results)
         return listing.night(day_obs) if listing else {}
 
     def list_exposure(exposure_id: int) -> ExposureRaws:

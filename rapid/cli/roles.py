@@ -26,7 +26,7 @@ ROLE_OPTIONS = {**SYSTEM_OPTIONS, "name": ProcessNameOption, "metrics_port": Met
 
 
 def run_role(target: str, **overrides: Any) -> None:
-    """Run a role with the settings of the command line. ``target`` is its ``module:function`` within `rapid.system`."""
+    """Run a role with the settings of the command line. ``target`` is its ``module:function``."""
     begin_startup()
     from rapid.base.runtime.open_files import raise_file_limit
     from rapid.definitions.metrics import check_site_metrics
@@ -35,7 +35,7 @@ def run_role(target: str, **overrides: Any) -> None:
 
     async def run_with_startup_timer() -> None:
         asyncio.get_running_loop().call_later(STARTUP_DURATION_S, end_startup)
-        await resolve_name(f"rapid.system.{target}")(settings)
+        await resolve_name(target)(settings)
 
     try:
         settings = make_settings(**overrides)
@@ -50,7 +50,7 @@ def run_role(target: str, **overrides: Any) -> None:
 @add_options(raws=RawsOption, **ROLE_OPTIONS)
 def head(**settings: Any) -> None:
     """Run a head: find raws and enqueue their jobs. A second head waits as a standby."""
-    run_role("run:run_head", **settings)
+    run_role("rapid.system.run:run_head", **settings)
 
 
 @add_options(
@@ -60,16 +60,16 @@ def head(**settings: Any) -> None:
 )
 def worker(**settings: Any) -> None:
     """Run a worker: process jobs."""
-    run_role("run:run_worker", **settings)
+    run_role("rapid.system.run:run_worker", **settings)
 
 
 @add_options(**ROLE_OPTIONS)
 def gather(**settings: Any) -> None:
     """Run a gather: combine the results of an exposure's detectors into its summary."""
-    run_role("run:run_gather", **settings)
+    run_role("rapid.system.run:run_gather", **settings)
 
 
 @add_options(**SYSTEM_OPTIONS, host=Host, port=Port)
 def display(**settings: Any) -> None:
     """Run the display and print its URL."""
-    run_role("run:run_display", **settings)
+    run_role("rapid.system.run:run_display", **settings)

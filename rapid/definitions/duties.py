@@ -10,25 +10,16 @@ SHADOW_EXTENSION = "shadow"
 
 
 class Duty(StrEnum):
-    """A way in which the system acts on others."""
+    """A way in which the system acts on others. An adapter can name a duty of its own."""
 
     METRICS = "metrics"
-    """Sending metrics to InfluxDB, Sasquatch and the destinations of plugins."""
+    """Sending metrics to time-series databases and to the destinations of plugins."""
 
     ALERTS = "alerts"
     """Notifying receivers of alerts."""
 
-    CONSDB = "consdb"
-    """Writing rows to ConsDB."""
-
-    RUBINTV = "rubintv"
-    """Filling RubinTV's bucket and cluster status, and obeying its admin page."""
-
-    BUTLER = "butler"
-    """Ingesting raws into a Butler repository, and publishing our results to one."""
-
     REQUESTS = "requests"
-    """Answering the requests that come through OCPS."""
+    """Answering the requests that the observatory's scripts push to Redis lists, or send as jobs."""
 
     ACTIVE_OPTICS = "active_optics"
     """Writing to the chain that MTAOS polls: wavefront tables, and the outputs of the observatory's pipelines."""

@@ -54,7 +54,6 @@ from rapid.display.api.routes import api_routes
 from rapid.display.api.targets import target_routes
 from rapid.display.api.trends import trend_routes
 from rapid.display.api.unknown_parameters import check_parameters
-from rapid.display.api.uws import uws_routes
 from rapid.display.api.waiters import WaitingClients
 from rapid.display.errors import add_error_handlers, document_errors
 from rapid.display.images.detector_inputs import DetectorInputFinder
@@ -77,6 +76,7 @@ from rapid.display.pages.report import report_routes
 from rapid.display.pages.routes import monitoring_page_routes, page_routes
 from rapid.display.pages.url_parameters import make_url_validator
 from rapid.display.path_prefix import PathPrefix
+from rapid.display.plugin_routes import RouteContext, make_plugin_routes
 from rapid.display.receipts import Receipts
 from rapid.display.repeated_changes import RepeatedChanges
 from rapid.display.settings import DisplaySettings
@@ -279,7 +279,6 @@ def create_app(
     app.include_router(control_routes(control_store))
     app.include_router(request_routes(request_queue, control_store, waiters, results))
     app.include_router(campaign_routes(CampaignService(reader, request_queue, control_store, raw_listing)))
-    app.include_router(uws_routes(request_queue, camera.name, access, waiters))
     app.include_router(detector_selection_routes(camera))
     app.include_router(focus_routes(reader))
     app.include_router(alert_routes(archive))
@@ -297,6 +296,8 @@ def create_app(
     app.include_router(calib_routes(reader))
     app.include_router(calib_build_exclusion_routes(reader, known_exposures))
     app.include_router(trend_routes(reader))
+    for router in make_plugin_routes(RouteContext(camera, results, access, request_queue, waiters)):
+        app.include_router(router)
     add_error_handlers(app, settings)
     document_errors(app)
     return app
@@ -305,7 +306,7 @@ def create_app(
 def _open_raw_listing(settings: DisplaySettings, camera: Camera, results: ResultsStore) -> Listing | None:
     """Open the listing of raw files. If that fails, return None: only reports on unprocessed raws need it."""
     try:
-        return open_listing(settings.raws_url, camera, ingest_run=settings.ingest_run, results=results)
+        return open_listing(settings.raws_url, camera, adapter_settings=settings.adapter_settings, results=results)
     except ConfigurationError as error:
         log.warning("cannot list the raws from this host", error=error.message)
         return None

@@ -3,7 +3,7 @@
 import re
 from datetime import date
 from pathlib import Path
-from typing import Self
+from typing import Any, Self
 
 from pydantic import BaseModel, ConfigDict, Field, SecretStr, field_validator, model_validator
 
@@ -215,8 +215,8 @@ class DisplaySettings(DisplayOptions):
     raws_url: str = Field(
         default="", description="Location of the raws, used to report and show unprocessed detectors."
     )
-    ingest_run: str = Field(
-        default="", description="RUN collection of raws in a Butler repository; the default if empty."
+    adapter_settings: dict[str, Any] = Field(
+        default_factory=dict, repr=False, description="The settings that a registered source of raws can read."
     )
     calibs_path: Path | None = Field(
         default=None, description="Folder of the certified calibs. Default: a folder beside the products."

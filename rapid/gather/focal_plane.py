@@ -50,7 +50,9 @@ class StepSite(FrozenModel):
     thresholds: Path | None = None
     wavefront_budget_s: float = 120.0
     wavefront_pairs: int = 3
-    visit_memory_mb: int | None = None
+    adapter_settings: dict[str, Any] = Field(
+        default_factory=dict, repr=False, description="The settings of all adapters by name, except their passwords."
+    )
 
 
 class FocalPlane:

@@ -6,7 +6,6 @@ from rapid.gather.guiders import add_guider_metrics
 from rapid.gather.seeing_monitor import SeeingMonitor
 from rapid.gather.sweep import add_donut_pair, add_focus_sweep
 from rapid.gather.verification import VerificationStep
-from rapid.gather.visit_pipeline import VisitPipelineStep
 from rapid.gather.warm_process import WarmProcess
 from rapid.gather.wavefront import FIT_MODULE, WavefrontStep, expects_wavefronts
 
@@ -111,21 +110,3 @@ class Verification(_PackagedStep):
     def run(self, plane: FocalPlane) -> None:
         """Add the outcome of the tests, if the pipeline has any."""
         self._verify(plane.summary, plane.results_store, plane.products_store)
-
-
-class VisitPipeline(_PackagedStep):
-    """Runs the tasks of the Science Pipelines that combine the detectors of a visit."""
-
-    name = "visit_pipeline"
-
-    def start(self, site: StepSite) -> None:
-        """Prepare the queues of the tasks."""
-        self._visits = VisitPipelineStep(site.products, memory_mb=site.visit_memory_mb)
-
-    def run(self, plane: FocalPlane) -> None:
-        """Run the tasks, if the pipeline has any."""
-        self._visits(plane.summary, plane.results_store, plane.products_store)
-
-    async def close(self) -> None:
-        """End the processes of the tasks."""
-        await self._visits.close()

@@ -23,12 +23,12 @@ from rapid.errors import LeaseLostError, RapidError, Retry, StoreError
 from rapid.gather.afterburner import add_afterburner
 from rapid.gather.decide import is_waiting_for_raws
 from rapid.gather.early_results import decode_arriving_results
+from rapid.gather.fit_time import find_fit_time_limit_s
 from rapid.gather.metrics import GatherMetrics
 from rapid.gather.settling.background import BackgroundSettler
 from rapid.gather.settling.settler import Settler
 from rapid.gather.summary_maker import StageSteps, StepsByStage, SummaryMaker, SummaryStep
 from rapid.gather.sweep import SWEEP_POINTS_PRODUCT
-from rapid.gather.visit_pipeline import find_fit_time_limit_s
 from rapid.gather.wavefront import find_later_partners
 from rapid.job_queue.client import AsyncJobQueue
 from rapid.job_queue.failed_jobs import explain_failures

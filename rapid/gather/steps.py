@@ -7,11 +7,11 @@ from typing import Any
 
 import structlog
 
-from rapid.base.runtime.plugins import GATHER_STEPS, describe_package, is_packaged
+from rapid.base.runtime.plugins import GATHER_STEPS, describe_package, is_packaged, list_entry_points
 from rapid.definitions.pipeline.code import Code, make_settings_checksum, name_focal_plane_stage
 from rapid.definitions.pipeline.declarations import GatherStep
 from rapid.definitions.pipeline.models import AFTERBURNER_SUFFIX, PipelineRegistry, base_pipeline_name
-from rapid.definitions.pipeline.step_registry import list_site_steps, load_step, resolve_step_config
+from rapid.definitions.pipeline.step_registry import load_step, resolve_step_config
 from rapid.errors import PayloadError, RapidError
 from rapid.gather.focal_plane import FocalPlane, StepSite
 from rapid.gather.isolated_step import IsolatedStep
@@ -59,9 +59,9 @@ class FocalPlaneSteps:
     def __init__(self, registry: PipelineRegistry, site: StepSite) -> None:
         self._site = site
         self._steps: dict[str, SummaryStep] = {}
-        functions = [GatherStep(step=name, after_verdict=False) for name in _list_functions()]
+        everywhere = [GatherStep(step=name, after_verdict=False) for name in _list_unlisted_steps()]
         listed = {entry.step for pipeline in registry.pipelines for entry in pipeline.gather}
-        unlisted = [entry for entry in functions if entry.step not in listed]
+        unlisted = [entry for entry in everywhere if entry.step not in listed]
 
         self._stages: dict[str, StageSteps] = {}
         for pipeline in registry.pipelines:
@@ -126,16 +126,18 @@ def _select_early(entries: Sequence[GatherStep]) -> list[GatherStep]:
     return [entry for entry in entries if not entry.after_verdict]
 
 
-def _list_functions() -> list[str]:
-    """Return the site's steps that are functions. Unless a pipeline lists them, they precede every verdict."""
-    functions = []
-    for name in list_site_steps():
+def _list_unlisted_steps() -> list[str]:
+    """Return the steps that are functions or have ``runs_unlisted``. Unless a pipeline lists them, they precede every verdict."""
+    names = []
+    for name in sorted(list_entry_points(GATHER_STEPS), key=lambda name: not is_packaged(GATHER_STEPS, name)):
         try:
-            if not isclass(load_step(name)):
-                functions.append(name)
+            step = load_step(name)
         except RapidError as error:
             log.error("gather step skipped", step=name, error=error.message)
-    return functions
+            continue
+        if not isclass(step) or getattr(step, "runs_unlisted", False):
+            names.append(name)
+    return names
 
 
 def _add_code(code: Code, entry: GatherStep) -> None:

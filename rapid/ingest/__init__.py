@@ -1,1 +1,1 @@
-"""The ingest role: register every new raw, and other files, in a Butler repository (Rubin's data repository)."""
+"""What other programs need of the ingest role: its rules for files, and its messages in Redis."""

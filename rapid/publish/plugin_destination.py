@@ -9,11 +9,17 @@ from rapid.stores.results.models import CalibRecord, DetectorResult, ExposureSum
 
 
 class PluginDestination(ResultsDestination):
-    """Passes each call on to a plugin. Raises `ConfigurationError` if that cannot be imported or made."""
+    """Passes each call on to a plugin. Raises `ConfigurationError` if that cannot be imported or made.
 
-    def __init__(self, name: str) -> None:
-        make_plugin = load_entry(DESTINATIONS, name)
-        self._guard = Guard(f"destination {name}", make_plugin)
+    Parameters
+    ----------
+    made
+        The plugin, if an adapter has made it. Otherwise it is the one that is registered under ``name``.
+    """
+
+    def __init__(self, name: str, made: ResultsDestination | None = None) -> None:
+        make_plugin = load_entry(DESTINATIONS, name) if made is None else lambda: made
+        self._guard = Guard(f"destination {name}", made or make_plugin)
         try:
             self._plugin: ResultsDestination = self._guard.call(make_plugin)
             if not hasattr(self._plugin, "name"):

@@ -12,36 +12,9 @@ from rapid.system.settings import RoleSettings
 
 if TYPE_CHECKING:
     from rapid.coordination.next_visit.announcements import VisitAnnouncements
-    from rapid.ingest.http import NotificationEndpoint
     from rapid.outside.arrival.bucket import BucketSource
     from rapid.outside.arrival.source import MergedSource
     from rapid.outside.kafka.relay import RecordRelay
-
-
-def make_notification_relay(
-    settings: RoleSettings, camera: Camera, endpoint: "NotificationEndpoint"
-) -> "RecordRelay | None":
-    """Return the relay that passes bucket notifications to the ingest role; None if no such topic is configured.
-
-    Raises
-    ------
-    ConfigurationError
-        Raised, naming the field, for a setting that is not valid, or if the library is not installed.
-    """
-    config = parse_kafka(settings.kafka)
-    if config is None or not config.notifications:
-        return None
-    from rapid.ingest.topics import NotificationTopics
-    from rapid.outside.kafka.relay import RecordRelay
-
-    confluent_kafka()  # raises `ConfigurationError` if the library is not installed
-    group = f"{config.group}.{camera.name}.ingest"
-    # A new consumer group reads all stored messages. Files that are already in the repository count as success.
-    return RecordRelay(
-        lambda: Subscription(config, config.notifications, group=group),
-        NotificationTopics(endpoint).take,
-        role="ingest",
-    )
 
 
 def make_raws_relay(

@@ -1,15 +1,14 @@
 """The parts of the publish role that a replay replaces, because no setting can direct them to a recorder."""
 
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from rapid.publish.delivery import Delivery, ResultsDestination
-from rapid.publish.outbox import Outbox
 from rapid.publish.plugin_destination import PluginDestination
 from rapid.publish.role import Publisher
 from rapid.stores.results.store import ResultsStore
-
-if TYPE_CHECKING:
-    from rapid.publish.active_optics import ActiveOpticsDestination
+from rapid.system.adapters import Adapter
+from rapid.system.adapters.selection import make_adapters
+from rapid.system.role_settings import RoleSettings
 
 
 class PublishParts:
@@ -19,9 +18,9 @@ class PublishParts:
         """Return the role's main loop."""
         return Publisher(*arguments, **options)
 
-    def make_bucket_outbox(self, *arguments: Any, **options: Any) -> Outbox:
-        """Return the outbox of RubinTV's bucket."""
-        return Outbox(*arguments, **options)
+    def make_adapters(self, settings: RoleSettings) -> dict[str, Adapter]:
+        """Return the adapters by name."""
+        return make_adapters(settings)
 
     def make_delivery(self, destination: ResultsDestination, results: ResultsStore, **options: Any) -> Delivery:
         """Return what keeps a destination up to date."""
@@ -30,14 +29,6 @@ class PublishParts:
     def make_plugin(self, name: str) -> ResultsDestination:
         """Return the destination of a plugin."""
         return PluginDestination(name)
-
-    def make_active_optics(self, *arguments: Any, **options: Any) -> "ActiveOpticsDestination":
-        """Return the destination of wavefronts. Raise `ConfigurationError` if the Butler is not installed."""
-        from rapid.outside.butler.lazy_import import daf_butler
-        from rapid.publish.active_optics import ActiveOpticsDestination
-
-        daf_butler()
-        return ActiveOpticsDestination(*arguments, **options)
 
 
 REAL_PARTS = PublishParts()

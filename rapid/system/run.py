@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING
 from rapid.base.runtime.tasks import background_tasks, run_unless_set
 from rapid.config import reveal_secret
 from rapid.coordination.health.reports import LAST_PUBLISHER, delete_reports
+from rapid.coordination.raw_sources import find_location
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.duties import Duty
 from rapid.definitions.pipeline.store import default_pipeline_registry
@@ -24,9 +25,11 @@ from rapid.job_queue.address_watch import watch_address
 from rapid.job_queue.client import AsyncJobQueue
 from rapid.job_queue.models import WorkerSpec
 from rapid.stores.results.store import ResultsStore
+from rapid.system.adapters import LeadingHead, RoleContext
+from rapid.system.adapters.running import make_tasks
+from rapid.system.adapters.selection import are_all_plots_read, has_destinations, list_output_folders, select_adapters
 from rapid.system.camera import load_and_register_camera
 from rapid.system.limit_files import check_requirements, check_thresholds
-from rapid.system.role_settings import has_destinations
 from rapid.system.settings import RoleSettings
 from rapid.system.starting import StartingRole, open_results_with_retries, open_role, open_with_retries, stop_on_signals
 from rapid.system.store_probes import make_file_probes, make_location_probe, make_results_probe
@@ -65,7 +68,7 @@ def _open_source(
     enqueued_raws: "RawIndex",
     get_oldest_night: Callable[[], int] | None,
 ) -> "RawSource":
-    """Return the source of raws: directories, buckets, or a Butler repository into which they are ingested."""
+    """Return the source of raws: directories, buckets, or one that a package has registered."""
     from rapid.outside.arrival.recent_nights import skip_older
     from rapid.outside.arrival.shared_headers import EXPOSURE_KEYS
     from rapid.outside.arrival.source import open_source
@@ -73,22 +76,29 @@ def _open_source(
     find_processed: ProcessedRawsFinder = enqueued_raws.find_processed
     if get_oldest_night:
         find_processed = skip_older(find_processed, camera, get_oldest_night)
-    if not settings.raws.startswith("butler:"):
-        return open_source(
-            settings.raws,
-            camera=camera,
-            find_processed=find_processed,
-            excluded_folders=settings.output_folders,
-            get_oldest_night=get_oldest_night,
-            read_enqueued_raws=enqueued_raws.list_enqueued_in_night,
-            reads_ends_only=True,
-            shares_headers=default_pipeline_registry().find_routing_keys(camera.name) <= EXPOSURE_KEYS,
-        )
-    from rapid.ingest.butler_source import ButlerSource
+    if location := find_location(settings.raws, camera, settings.adapter_settings):
+        # This connection is closed when the process ends.
+        return location.open_source(AsyncJobQueue(settings.redis_url, camera.name, outage_s=settings.outage_s))
+    return open_source(
+        settings.raws,
+        camera=camera,
+        find_processed=find_processed,
+        excluded_folders=list_output_folders(settings),
+        get_oldest_night=get_oldest_night,
+        read_enqueued_raws=enqueued_raws.list_enqueued_in_night,
+        reads_ends_only=True,
+        shares_headers=default_pipeline_registry().find_routing_keys(camera.name) <= EXPOSURE_KEYS,
+    )
 
-    # Use a separate connection to Redis, because this source blocks on it. It is closed when the process ends.
-    job_queue = AsyncJobQueue(settings.redis_url, camera.name, outage_s=settings.outage_s)
-    return ButlerSource(settings.raws, camera, job_queue, run=settings.ingest_run or f"{camera.name}/raw/all")
+
+async def _run_adapters_in_head(
+    settings: RoleSettings, camera: Camera, results: ResultsStore, job_queue: AsyncJobQueue
+) -> None:
+    """Run the adapters for one term of leadership; return if one of them ends it."""
+    has_resigned = asyncio.Event()
+    context = LeadingHead(camera, results, job_queue, has_resigned.set)
+    async with background_tasks(*make_tasks(select_adapters(settings), lambda adapter: adapter.run_in_head(context))):
+        await has_resigned.wait()
 
 
 def _make_cleanup(settings: RoleSettings, camera: Camera, results: ResultsStore) -> "Cleanup":
@@ -130,7 +140,6 @@ async def _run_head(
 ) -> None:
     from rapid.coordination.campaign.listings import open_listing
     from rapid.coordination.control.backup import ControlBackup
-    from rapid.coordination.control.rubintv_commands import RubinTVCommands
     from rapid.coordination.control.store import AsyncControlStore
     from rapid.coordination.next_visit.announcements import VisitAnnouncements
     from rapid.coordination.next_visit.stream import VisitStream
@@ -195,8 +204,8 @@ async def _run_head(
         self_check=role.monitor.self_check,
         services=ServiceSettings(
             control_backup=ControlBackup(control, ControlLog(results.engine)),
-            rubintv=RubinTVCommands(job_queue, settings.redis_url, control) if settings.rubintv else None,
-            answers_ocps=settings.has_duty(Duty.REQUESTS),
+            run_adapters=partial(_run_adapters_in_head, settings, camera, results, job_queue),
+            answers_scripts=settings.has_duty(Duty.REQUESTS),
             buckets=buckets,
             build_calibs=settings.build_calibs,
             calibs=Path(settings.calibs),
@@ -205,7 +214,7 @@ async def _run_head(
             thresholds=check_thresholds(settings),
             requirements=settings.requirements and settings.requirements.absolute(),
             raws=settings.raws,
-            listing=open_listing(settings.raws, camera, ingest_run=settings.ingest_run, results=results),
+            listing=open_listing(settings.raws, camera, adapter_settings=settings.adapter_settings, results=results),
             analyses=AnalysisSettings(
                 results=settings.results,
                 products=settings.products,
@@ -317,7 +326,6 @@ async def _run_gather(settings: RoleSettings, stop: asyncio.Event, role: Startin
     from rapid.stores.products.store import open_products
     from rapid.stores.trends.follow import TrendFollower
     from rapid.system.definitions import follow_definitions
-    from rapid.system.role_settings import are_all_plots_read
     from rapid.system.step_site import make_step_site
 
     job_queue, results = role.job_queue, await open_results_with_retries(settings, stop)
@@ -360,10 +368,8 @@ async def _run_gather(settings: RoleSettings, stop: asyncio.Event, role: Startin
     plot_task = asyncio.create_task(plot_queue.run(stop) if settings.draw_plots else stop.wait())
     trend_task = asyncio.create_task(trends.run(stop))
     side_work = [gatherer.read_ahead(camera.name)] if len(camera.detectors) > 1 else []
-    if settings.publish_aos:
-        from rapid.system.publish import stand_in_for_publisher
-
-        side_work.append(stand_in_for_publisher(settings, job_queue, camera))
+    context = RoleContext(camera, results, job_queue)
+    side_work += make_tasks(select_adapters(settings), lambda adapter: adapter.run_in_gather(context))
     role.attach(ready, probes=probes, describe=follow_definitions(settings, camera, with_payloads=False))
     try:
         async with background_tasks(*side_work):
@@ -388,6 +394,7 @@ async def run_display(settings: RoleSettings, stop: asyncio.Event | None = None)
         "results_url": settings.results,
         "products_url": settings.products,
         "raws_url": settings.raws,
+        "adapter_settings": settings.adapter_settings,
         "calibs_path": settings.calibs,
         "thresholds": check_thresholds(settings),
         "requirements": check_requirements(settings),

@@ -13,20 +13,10 @@ from rapid.definitions.duties import READ_ONLY_BUTLER_VARIABLE, Duty
 from rapid.definitions.fwhm_limit import share_fwhm_limit
 from rapid.errors import Store, StoreError
 from rapid.system.default_camera import note_default_camera
-from rapid.system.role_settings import RoleSettings, settings_table
+from rapid.system.role_settings import RoleSettings, get_settings_class, settings_table
 from rapid.system.running_system import IMPORTED_CAMERAS_FILE, LAST_START_FILE, read_running_settings, recall_camera
 
 __all__ = ["RoleSettings", "make_settings"]
-
-
-SETTINGS_WITHOUT_DUTY: dict[Duty, dict[str, object]] = {
-    Duty.METRICS: {"publish_influx": {}, "publish_sasquatch": {}},
-    Duty.CONSDB: {"publish_consdb": ""},
-    Duty.RUBINTV: {"publish_rubintv": "", "publish_pointing": None, "publish_cluster": False, "rubintv": False},
-    Duty.BUTLER: {"publish_butler": "", "butler_repo": ""},
-    Duty.ACTIVE_OPTICS: {"publish_aos": ""},
-}
-"""The values that switch a duty off. What has no such setting asks `RoleSettings.has_duty`."""
 
 
 def make_settings(
@@ -47,12 +37,13 @@ def make_settings(
     ConfigurationError
         Raised, naming the field, for a value that is not valid.
     """
-    for name in unknown_variables(RoleSettings):
+    settings_class = get_settings_class()
+    for name in unknown_variables(settings_class):
         # Other programs have similar variables: warn only if a name is almost that of a setting.
         suggestion = find_closest(name, [variable for variable, _, _ in settings_table()], cutoff=0.9)
         if suggestion:
             sys.stderr.write(f"rapid: {name} is not a setting and is ignored; did you mean {suggestion}?\n")
-    settings = load_settings(RoleSettings, overrides)
+    settings = load_settings(settings_class, overrides)
     share_fwhm_limit(settings.max_fwhm_arcsec)
     if (
         inherit_from_running_system
@@ -73,7 +64,8 @@ def make_settings(
 
         redis_url = None if lacks_redis(settings) else settings.redis_url
         find_definition(settings.camera, data=settings.data, redis_url=redis_url)
-    return withhold_duties(settings)
+    _share_duty_of_payloads(settings)
+    return settings
 
 
 def lacks_redis(settings: RoleSettings) -> bool:
@@ -94,13 +86,9 @@ def require_redis_url(settings: RoleSettings) -> str:
     return settings.redis_url
 
 
-def withhold_duties(settings: RoleSettings) -> RoleSettings:
-    """Return settings in which the duties that were not taken over are switched off, and tell payloads of that."""
+def _share_duty_of_payloads(settings: RoleSettings) -> None:
+    """Tell payloads whether they may write to the observatory's repository."""
     if settings.has_duty(Duty.ACTIVE_OPTICS):
         os.environ.pop(READ_ONLY_BUTLER_VARIABLE, None)
     else:
         os.environ[READ_ONLY_BUTLER_VARIABLE] = "1"
-    for duty, values in SETTINGS_WITHOUT_DUTY.items():
-        if not settings.has_duty(duty):
-            settings = settings.model_copy(update=values)
-    return settings

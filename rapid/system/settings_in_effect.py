@@ -5,14 +5,16 @@ import os
 from collections.abc import Collection, Mapping
 from dataclasses import dataclass
 from pathlib import Path
+from pkgutil import resolve_name
 
 from pydantic import BaseModel, SecretStr
 
 from rapid.base.runtime.settings_file import FOUND_VARIABLE
-from rapid.config import CONFIG_VARIABLE, PREFIX, find_origins
+from rapid.config import CONFIG_VARIABLE, PREFIX, KeysOf, find_origins
 from rapid.redaction import redact_value
-from rapid.system.role_settings import settings_table
-from rapid.system.settings import RoleSettings, make_settings
+from rapid.system.adapters.selection import list_settings_off_duty
+from rapid.system.role_settings import get_settings_class, settings_table
+from rapid.system.settings import make_settings
 
 DEFAULT_ORIGIN = "default"
 HIDDEN = "(hidden)"
@@ -55,21 +57,21 @@ def list_settings_in_effect() -> list[SettingInEffect]:
     ConfigurationError
         Raised, naming the field, for a value that is not valid.
     """
-    origins = find_origins(RoleSettings)  # first, because loading puts some settings into the environment
+    origins = find_origins(get_settings_class())  # first, because loading puts some settings into the environment
     settings = make_settings(uses_camera=False)
     own_settings = make_settings(inherit_from_running_system=False)
     for name, value in settings:
         if name not in origins and name in {"camera", "raws", "redis_url"} and value != getattr(own_settings, name):
             origins[name] = f"the last `rapid up` on {settings.data}"
-        elif name in origins and not value and settings.shadow:
-            origins[name] += ", unless shadow mode switches it off"
+    for name in origins.keys() & list_settings_off_duty(settings):
+        origins[name] += ", but shadow mode switches it off"
     if file := os.environ.get(CONFIG_VARIABLE):
         is_found = file == os.environ.get(FOUND_VARIABLE)
         origins["config"] = "the current folder" if is_found else f"--config or {CONFIG_VARIABLE}"
     listed = []
     for variable, default, description in settings_table():
         name = variable.removeprefix(PREFIX).lower()
-        value = getattr(settings, name) if name in RoleSettings.model_fields else os.environ.get(variable)
+        value = getattr(settings, name) if name in get_settings_class().model_fields else os.environ.get(variable)
         text = _format_value(name, value)
         listed.append(SettingInEffect(variable, default, description, text, origins.get(name, DEFAULT_ORIGIN)))
     return listed
@@ -88,18 +90,8 @@ def _format_value(name: str, value: object) -> str:
 
 def _list_login_fields(name: str) -> Collection[str]:
     """Return the valid keys of a setting that is a mapping with a login; none for other settings."""
-    from rapid.outside.kafka.models import KafkaConfig
-    from rapid.outside.telemetry.models import TelemetryConfig
-    from rapid.publish.metric_stores.influx import InfluxConfig
-    from rapid.publish.metric_stores.sasquatch import SasquatchConfig
-
-    models: dict[str, type[BaseModel]] = {
-        "kafka": KafkaConfig,
-        "telemetry": TelemetryConfig,
-        "publish_influx": InfluxConfig,
-        "publish_sasquatch": SasquatchConfig,
-    }
-    return models[name].model_fields if name in models else ()
+    markers = get_settings_class().model_fields[name].metadata
+    return [key for marker in markers if isinstance(marker, KeysOf) for key in resolve_name(marker.model).model_fields]
 
 
 def _hide_secrets(value: object) -> object:

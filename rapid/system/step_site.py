@@ -6,7 +6,7 @@ from rapid.gather.focal_plane import StepSite
 from rapid.system.limit_files import check_thresholds
 from rapid.system.settings import RoleSettings
 
-SHARED_SETTINGS = ("telemetry", "seeing_monitor", "wavefront_budget_s", "wavefront_pairs", "visit_memory_mb")
+SHARED_SETTINGS = ("telemetry", "seeing_monitor", "wavefront_budget_s", "wavefront_pairs", "adapter_settings")
 
 
 def make_step_site(settings: RoleSettings, **fields: Any) -> StepSite:

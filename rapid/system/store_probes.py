@@ -5,6 +5,7 @@ from collections.abc import Collection
 from functools import partial
 from pathlib import Path
 
+from rapid.base.runtime.plugins import find_source_name
 from rapid.base.runtime.store_probe import StoreProbe, ping_folder
 from rapid.errors import Store, StoreError
 from rapid.stores.results.store import ResultsStore
@@ -65,7 +66,9 @@ def make_results_probe(results: ResultsStore) -> StoreProbe:
 def make_location_probe(name: str, url: str | Path, *, writes: bool = False) -> StoreProbe:
     """Return the probe of a folder or a bucket."""
     if not str(url).startswith(BUCKET_PREFIXES):
-        return FolderProbe(name, Path(str(url).removeprefix("butler:").removeprefix("file://")), writes=writes)
+        return FolderProbe(
+            name, Path(str(url).removeprefix(f"{find_source_name(str(url))}:").removeprefix("file://")), writes=writes
+        )
 
     def ping() -> None:
         from rapid.stores.products.s3 import parse_store_url, ping_server  # a role without buckets starts faster

@@ -30,9 +30,9 @@ from rapid.config import reveal_secret
 from rapid.definitions.pipeline.store import default_pipeline_registry
 from rapid.errors import StoreError
 from rapid.job_queue.valkey import EmbeddedValkey
+from rapid.system.adapters.selection import has_destinations, list_adapter_roles
 from rapid.system.pools import find_dedicated_pools, list_general_pools
 from rapid.system.private_data import PASSWORD_FILE, get_local_secret
-from rapid.system.role_settings import has_destinations, needs_ingest
 from rapid.system.running_system import remember_requirements
 from rapid.system.settings import RoleSettings
 from rapid.system.shared_modules import PAYLOAD_MODULES, ROLE_MODULES, load_shared_modules
@@ -169,9 +169,9 @@ class Supervisor:
             names.append("display")
         if with_publisher and not publisher_module and has_destinations(settings):
             names.append("publish")
-        if needs_ingest(settings):
-            names.append("ingest")
+        self._adapter_roles = list_adapter_roles(settings) if n_heads else []
         self._roles = [RoleProcess(name, [name.split("-")[0]]) for name in names]
+        self._roles += [RoleProcess(name, [name]) for name in self._adapter_roles]
         if publisher_module:
             self._roles.append(RoleProcess("publish", ["publish"], publisher_module))
         dedicated = (
@@ -331,8 +331,8 @@ class Supervisor:
         """Start Valkey and all roles."""
         (self.data / "logs").mkdir(parents=True, exist_ok=True)
         remember_requirements(self.data, self.settings.requirements)
-        # A process that has only just started is a good template, unless it has checked a Butler's database.
-        if is_starting() and not needs_ingest(self.settings) and can_fork():
+        # A process that has only just started is a good template, unless an adapter has checked the servers of its role.
+        if is_starting() and not self._adapter_roles and can_fork():
             load_shared_modules((*ROLE_MODULES, *PAYLOAD_MODULES))
             fork_standbys(len(self._roles))
         self._supervisor_pipe = SupervisorPipe()
@@ -513,7 +513,7 @@ class Supervisor:
             self._stopping.set()
             release_standbys()
         # The head first, so that no new jobs are enqueued; the gather after the workers, so that it gets the last results.
-        for kind in ("head", "worker", "display", "gather", "publish", "ingest"):
+        for kind in ("head", "worker", "display", "gather", "publish", *self._adapter_roles):
             self._terminate([role for role in self._roles if role.arguments[0] == kind])
         if self._valkey:
             self._valkey.stop()

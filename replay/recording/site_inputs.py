@@ -219,8 +219,8 @@ class SiteInputs:
             )
         if settings.thresholds:
             paths["thresholds"] = self._add_document("site/thresholds.yaml", read_yaml(settings.thresholds))
-        if settings.publish_channels:
-            paths["publish_channels"] = self._add_document("site/rubintv.yaml", read_yaml(settings.publish_channels))
+        if channels := settings.adapter_settings.get("publish_channels"):
+            paths["publish_channels"] = self._add_document("site/rubintv.yaml", read_yaml(channels))
         if settings.alerts:
             rules = (read_yaml(settings.alerts, is_secret=True) or {}).get("alerts")
             paths["alerts"] = self._add_document("site/alerts.yaml", {"alerts": rules})

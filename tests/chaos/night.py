@@ -12,13 +12,13 @@ from pathlib import Path
 
 import redis
 
-from rapid.coordination.control.rubintv_protocol import READBACK
 from rapid.definitions.camera.store import load_camera
 from rapid.errors import RapidError
 from rapid.job_queue import keys
 from rapid.job_queue.client import JobQueue
 from rapid.job_queue.models import Event, EventKind
 from rapid.job_queue.valkey import EmbeddedValkey
+from rapid.rubin.rubintv.admin_protocol import READBACK
 from rapid.stores.products.directory import DirectoryStore
 from rapid.stores.results.store import ResultsStore, open_results
 from rapid.system.camera import load_and_register_camera

@@ -5,7 +5,7 @@ import shutil
 from contextlib import closing
 
 from rapid.definitions.duties import READ_ONLY_BUTLER_VARIABLE
-from rapid.gather.visit_pipeline import VisitPipelineStep
+from rapid.rubin.visit_pipeline.step import VisitPipelineStep
 from rapid.stores.products.store import open_products
 from rapid.stores.retention.models import FileCategory
 from rapid.stores.retention.products import classify_product

@@ -154,21 +154,21 @@
   why: Every CCD is queued at once, although the plan was right.
   nights: [cloudy]
 - name: the publisher ignores the night's events
-  file: rapid/publish/role.py
+  file: rapid/rubin/rubintv/mirror.py
   find: "if key.run != PROMPT:"
   replace: "if key.run == PROMPT:"
   why: RubinTV gets no live updates.
   nights: [ocs_session]
 - name: the publisher wakes no destination
   file: rapid/publish/role.py
-  find: "[*leader_tasks, self._wake_sinks()]"
-  replace: "[*leader_tasks]"
+  find: "self._wake_sinks(),"
+  replace: ""
   why: The active optics and the pointing script wait for the next periodic search.
   nights: [ocs_session]
 - name: the publisher has no ConsDB
-  file: rapid/system/publish.py
-  find: "    if settings.publish_consdb:"
-  replace: "    if False:"
+  file: rapid/rubin/consdb/adapter.py
+  find: "return bool(self.config.publish_consdb)"
+  replace: "return False"
   why: The database stays empty.
   nights: [ocs_session]
 - name: the publisher has no sender of alerts
@@ -184,37 +184,37 @@
   why: The sender triggers and resolves an alert without end.
   nights: [ocs_session]
 - name: RubinTV calls everything Good
-  file: rapid/publish/rubintv/decide.py
+  file: rapid/rubin/rubintv/decide.py
   find: "fold_out(verdict.word,"
   replace: "fold_out('Good',"
   why: The control room does not see Bad exposures.
   nights: [troubled]
 - name: RubinTV loses a column
-  file: rapid/publish/data/rubintv.yaml
+  file: rapid/rubin/rubintv/channels.yaml
   find: "- {name: Airmass,"
   replace: "# {name: Airmass,"
   why: Observers rely on it.
   nights: [troubled]
 - name: RubinTV loses its colours
-  file: rapid/publish/rubintv/decide.py
+  file: rapid/rubin/rubintv/decide.py
   find: 'merged[f"_{name}"] = colour_class'
   replace: pass
   why: A bad value no longer stands out.
   nights: [troubled]
 - name: ConsDB gets twice the PSF sigma
-  file: rapid/publish/consdb.py
+  file: rapid/rubin/consdb/client.py
   find: "path, drop_none(values)"
   replace: "path, {name: 2 * value if name == 'psf_sigma' else value for name, value in drop_none(values).items()}"
   why: Everybody who reads the database gets the wrong image quality.
   nights: [troubled]
 - name: ConsDB gets the rows under the next detector
-  file: rapid/publish/consdb.py
+  file: rapid/rubin/consdb/client.py
   find: 'f"/{detector}" if detector'
   replace: 'f"/{int(detector) + 1}" if detector'
   why: Each CCD has the values of its neighbour.
   nights: [troubled]
 - name: Sasquatch gets a metric in another unit
-  file: rapid/publish/metric_stores/sasquatch.py
+  file: rapid/rubin/sasquatch/sink.py
   find: "{avro_type: float(value) if"
   replace: "{avro_type: float(value) * (1000 if name == 'psf_fwhm_arcsec' else 1) if"
   why: The time series jumps by a factor of a thousand.

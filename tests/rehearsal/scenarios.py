@@ -26,7 +26,7 @@ from rapid.coordination.control.store import ControlStore
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.pipeline.store import default_pipeline_registry
 from rapid.job_queue.client import JobQueue
-from rapid.publish.consdb_comparison import ConsDBReader
+from rapid.rubin.consdb.comparison import ConsDBReader
 from tests.cluster.nodes import GATEWAY, two_nodes
 from tests.rehearsal.active_optics import ActiveOpticsLoop
 from tests.rehearsal.cluster import NODE_LOST_AFTER_S, Cluster

@@ -16,10 +16,10 @@ import redis
 from pydantic import BaseModel
 
 from rapid.coordination.requests.models import RequestRecord
-from rapid.coordination.requests.pushed import ACTIVE_OPTICS_LIST, PushedList
 from rapid.coordination.requests.store import RequestQueue
 from rapid.job_queue.client import JobQueue
 from rapid.job_queue.models import BatchKey, EventKind
+from rapid.rubin.ocps.pushed import ACTIVE_OPTICS_LIST, PushedList
 from rapid.system.settings import make_settings
 from rapid.system.supervisor import Supervisor
 from tests.support.fork_server import run_rapid

@@ -16,11 +16,11 @@ import yaml
 from kubernetes.utils import parse_quantity
 
 from rapid.coordination.requests.models import RequestState
-from rapid.coordination.requests.pushed import ACTIVE_OPTICS_LIST, answer_key
 from rapid.coordination.requests.store import RequestQueue
 from rapid.definitions.camera.store import load_camera
 from rapid.job_queue.client import JobQueue
 from rapid.job_queue.models import BatchKey, BatchSpec, WorkerMode, WorkerSpec
+from rapid.rubin.ocps.pushed import ACTIVE_OPTICS_LIST, PushedList
 from tests.season.messages import read_messages
 
 VISITS_PER_NIGHT = 1000
@@ -219,5 +219,5 @@ class Summit:
         ended = self._messages.request.model_copy(update={"request_id": f"{queue.now_ms()}-0"})
         for state in (RequestState.ACCEPTED, RequestState.RUNNING):
             requests.put(ended.model_copy(update={"state": state, "answer": None}), lead_token=1)
-        requests.answer_pushed(answer_key("LSSTCam", ACTIVE_OPTICS_LIST, b"%d" % self._exposure_id), ended)
+        requests.answer_pushed(PushedList(ACTIVE_OPTICS_LIST).answer_key("LSSTCam", b"%d" % self._exposure_id), ended)
         requests.put(ended, lead_token=1)

@@ -14,7 +14,7 @@ import pytest
 import yaml
 from lsst.daf.butler import Butler
 
-from rapid.publish.consdb_conventions import PSF_MODEL_COLUMNS
+from rapid.rubin.consdb.conventions import PSF_MODEL_COLUMNS
 from rapid.stores.results.models import ExposureSummary
 from rapid.stores.results.store import open_results
 from tests.stack import summit

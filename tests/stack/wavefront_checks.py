@@ -17,9 +17,9 @@ import redis
 from lsst.daf.butler import Butler
 
 from payloads.focus.joint_documents import DETECTORS_PRODUCT
-from rapid.publish.consdb_conventions import zernikes_from_table
-from rapid.publish.rubintv.channels import load_catalogue
-from rapid.publish.rubintv.decide import find_product
+from rapid.rubin.consdb.conventions import zernikes_from_table
+from rapid.rubin.rubintv.channels import load_catalogue
+from rapid.rubin.rubintv.decide import find_product
 from rapid.stores.results.models import ExposureSummary
 from tests.stack import summit
 from tests.stack.donut_night import ASTIGMATISM_UM, COMA_X_UM, COMA_Y_UM

@@ -7,6 +7,7 @@ only at their first use.
 
 import math
 import sys
+from contextlib import suppress
 from functools import lru_cache
 from importlib.metadata import EntryPoint, distributions
 from importlib.util import find_spec
@@ -17,13 +18,18 @@ from rapid.base.runtime.progress import Stage, StageProgress
 from rapid.errors import ConfigurationError, NotFoundError
 
 __all__ = [
+    "ADAPTERS",
     "ALERT_CHANNELS",
     "ANALYSES",
+    "COMMANDS",
     "DEFINITIONS",
     "DESTINATIONS",
     "FORMATS",
     "GATHER_STEPS",
     "PAYLOADS",
+    "REQUEST_LISTS",
+    "ROUTES",
+    "SOURCES",
 ]
 
 # Names of the entry-point groups.
@@ -34,6 +40,11 @@ ANALYSES = "rapid.analyses"  # analyses of a time span, run on request or for an
 ALERT_CHANNELS = "rapid.alert_channels"  # ways to send alert notifications
 DESTINATIONS = "rapid.destinations"  # external systems to which results are published
 GATHER_STEPS = "rapid.gather_steps"  # steps that run on the combined results of an exposure's detectors
+ADAPTERS = "rapid.adapters"  # connections to other systems, each with its settings and its duty
+SOURCES = "rapid.sources"  # places where raws arrive, other than folders and buckets
+COMMANDS = "rapid.commands"  # commands of `rapid`
+ROUTES = "rapid.routes"  # HTTP routes of the display
+REQUEST_LISTS = "rapid.request_lists"  # Redis lists to which the observatory's scripts push requests
 
 OWN_PACKAGES = ("rapid", "payloads")
 
@@ -94,6 +105,21 @@ def load_entry(group: str, name: str) -> Any:
         raise report_unusable(group, name, f"cannot import {entry.value}: {type(error).__name__}: {error}") from error
     _unusable.pop((group, name), None)
     return loaded
+
+
+def load_usable_entries(group: str) -> dict[str, Any]:
+    """Return the objects of a group by name. One that cannot be imported is among the findings, and is left out."""
+    loaded = {}
+    for name in list_entry_points(group):
+        with suppress(ConfigurationError):
+            loaded[name] = load_entry(group, name)
+    return loaded
+
+
+def find_source_name(location: str) -> str | None:
+    """Return the name of the source of raws with which a location such as ``butler:/repo`` begins; None for others."""
+    name, colon, _ = location.partition(":")
+    return name if colon and name in list_entry_points(SOURCES) else None
 
 
 def report_unusable(group: str, name: str, reason: str) -> ConfigurationError:

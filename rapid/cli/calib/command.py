@@ -22,7 +22,7 @@ from rapid.base.text.plain_text import one_line
 from rapid.base.text.plurals import pluralize
 from rapid.base.text.tables import format_table
 from rapid.cli.calib.build import DEADLINE_S as DEADLINE_S
-from rapid.cli.calib.build import MAX_LINES_SHOWN, build, import_calibs
+from rapid.cli.calib.build import MAX_LINES_SHOWN, build
 from rapid.cli.calib.redo import affected, exclude, redo
 from rapid.cli.calib.trend import parse_detector, trend
 from rapid.cli.exposure_names import resolve_exposures
@@ -392,7 +392,6 @@ def show(
 for name, command in (
     ("build", build),
     ("verify", verify),
-    ("import", import_calibs),
     ("certify", certify),
     ("reject", reject),
     ("list", list_),

@@ -97,13 +97,13 @@ def _clean(
     """Survey all files, delete the expired ones if asked to, and print the totals or a list. Returns the errors."""
     from rapid.cli.cleanup.report import CleanupReport
     from rapid.stores.retention.models import FileCategory
-    from rapid.system.retention import survey_butler_outputs
+    from rapid.system.retention import survey_other_systems
 
     report = CleanupReport(cleaner.policy, is_deleted=delete)
     locations: list[str] = []
     errors: list[str] = []
-    butler_surveys = survey_butler_outputs(stores.settings, cleaner, stores.results, stores.now)
-    for survey in chain(cleaner.survey_all(stores.now), butler_surveys):
+    other_surveys = survey_other_systems(stores.settings, cleaner, stores.results, stores.now)
+    for survey in chain(cleaner.survey_all(stores.now), other_surveys):
         errors += survey.errors
         for batch in survey.batches:
             if delete:

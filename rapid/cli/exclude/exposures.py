@@ -76,7 +76,9 @@ def exposure(
         known_exposures = ExposureLookup(
             stores.camera,
             stores.results,
-            lambda: open_listing(settings.raws, stores.camera, ingest_run=settings.ingest_run, results=stores.results),
+            lambda: open_listing(
+                settings.raws, stores.camera, adapter_settings=settings.adapter_settings, results=stores.results
+            ),
         )
         unknown_exposure_error = known_exposures.explain_unknown(requested_exposures, now=stores.now)
         if unknown_exposure_error is not None:

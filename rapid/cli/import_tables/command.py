@@ -2,6 +2,7 @@
 
 import sys
 import tempfile
+from collections.abc import Mapping
 from contextlib import ExitStack
 from functools import cache
 from pathlib import Path
@@ -10,32 +11,33 @@ from typing import TYPE_CHECKING, Annotated, Any, TextIO
 import typer
 
 from rapid.base.text.plurals import pluralize
+from rapid.cli.adapter_options import list_table_options
 from rapid.cli.import_tables.output import describe_limit, describe_night, print_report, print_rows
 from rapid.cli.options import AsJson, CameraName, DataFolderOption
 from rapid.cli.output import print_json, print_note
+from rapid.cli.shared_options import add_options
 from rapid.cli.stores import Stores
-from rapid.config import reveal_secret
-from rapid.errors import ConfigurationError, NotFoundError
+from rapid.errors import NotFoundError
 from rapid.system.running_system import IMPORTED_DEFINITIONS, find_requirements, remember_imported_cameras
 
 if TYPE_CHECKING:
     from rapid.definitions.camera.models import Camera
     from rapid.system.importing.account import RowAccount
     from rapid.system.importing.cameras import CameraChooser
+    from rapid.system.importing.files import TableService
     from rapid.system.importing.report import ImportReport
     from rapid.system.importing.run import ImportPlan
-    from rapid.system.importing.service import ConsDBTables
 
 LEARNING_PIPELINE = "quicklook"
 """The pipeline whose verdicts learn from imported nights on request."""
 MAX_PROBLEMS_SHOWN = 20
 
 
+@add_options(**list_table_options())
 def import_tables(
     tables: Annotated[
         list[Path] | None, typer.Argument(metavar="[TABLE]...", help="CSV, ECSV or Parquet files, or folders of them.")
     ] = None,
-    consdb: Annotated[str | None, typer.Option(help="Read from ConsDB's REST server at this URL.")] = None,
     nights: Annotated[str | None, typer.Option(help="Only this night, or a range such as 20260218..20260308.")] = None,
     columns: Annotated[
         list[str] | None,
@@ -55,6 +57,7 @@ def import_tables(
     camera: CameraName = None,
     data: DataFolderOption = None,
     as_json: AsJson = False,
+    **servers: str | None,
 ) -> None:
     """Import the measurements of past nights from ConsDB or from any table, and judge them. No pixels are needed.
 
@@ -68,20 +71,24 @@ def import_tables(
     from rapid.system.importing.run import ALL_NIGHTS, ImportPlan
 
     night_range = None if nights is None else _read_nights(nights)
+    urls = {name: url for name, url in servers.items() if url}
+    if len(urls) > 1:
+        raise typer.BadParameter("name only one server")
     if remove:
-        if night_range is None or tables or consdb or learn:
+        if night_range is None or tables or urls or learn:
             raise typer.BadParameter("--remove needs --nights, and takes no tables")
         with Stores(camera, data=data, alerts=rules) as stores:
             _remove(stores, night_range, dry_run=dry_run, as_json=as_json)
         return
-    if not (night_range if consdb else tables):
-        raise typer.BadParameter("name some tables, or give --consdb and --nights")
+    if not (night_range if urls else tables):
+        alternatives = "".join(f", or give --{name.replace('_', '-')} and --nights" for name in servers)
+        raise typer.BadParameter(f"name some tables{alternatives}")
 
-    stores, new_camera = _open_stores(camera, data, rules, has_service=bool(consdb))
+    stores, new_camera = _open_stores(camera, data, rules, has_service=bool(urls))
     with stores, tempfile.TemporaryDirectory(prefix="rapid-import-") as scratch:
         account, folder = RowAccount(), Path(scratch) if dry_run else stores.settings.data
         plan = ImportPlan(
-            cameras=_make_chooser(new_camera or stores.camera, folder, data, is_named=bool(camera or consdb)),
+            cameras=_make_chooser(new_camera or stores.camera, folder, data, is_named=bool(camera or urls)),
             account=account,
             requirements=load_requirements(requirements or find_requirements(stores.settings)),
             files=_list_tables(tables or [], rejected or [], account),
@@ -93,7 +100,7 @@ def import_tables(
             with_ccds=ccds,
             teaches=LEARNING_PIPELINE if learn else None,
             is_stored=not dry_run,
-            service=_open_service(consdb, stores, with_ccds=ccds) if consdb else None,
+            service=_open_service(urls, stores, with_ccds=ccds),
         )
         report = _run_plan(plan, stores, Path(scratch), output=sys.stderr if as_json else sys.stdout)
 
@@ -191,16 +198,12 @@ def _read_nights(text: str) -> tuple[int, int]:
     return first, last
 
 
-def _open_service(url: str, stores: Stores, *, with_ccds: bool) -> "ConsDBTables":
-    from rapid.publish.consdb_queries import ConsDBQueries
-    from rapid.publish.rubintv.channels import load_catalogue
-    from rapid.system.importing.service import ConsDBTables
+def _open_service(urls: Mapping[str, str], stores: Stores, *, with_ccds: bool) -> "TableService | None":
+    from rapid.system.adapters.selection import make_adapters
 
-    name, token = stores.camera.name, stores.settings.publish_consdb_token
-    if not (instrument := load_catalogue(name, stores.settings.publish_channels).consdb):
-        raise ConfigurationError("camera", f"ConsDB has no instrument for {name}")
-    queries = ConsDBQueries(url, instrument, token=reveal_secret(token))
-    return ConsDBTables(queries, name, with_ccds=with_ccds)
+    for name, url in urls.items():
+        return make_adapters(stores.settings)[name].open_tables(url, stores.camera, with_ccds=with_ccds)
+    return None
 
 
 def _remove(stores: Stores, nights: tuple[int, int], *, dry_run: bool, as_json: bool) -> None:

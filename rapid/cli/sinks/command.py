@@ -1,4 +1,4 @@
-"""`rapid sinks`: show and retry deliveries of results to other systems ("sinks"), and export an exposure's metrics."""
+"""`rapid sinks`: show and retry deliveries of results to other systems ("sinks")."""
 
 from collections.abc import Iterator
 from datetime import UTC, datetime, timedelta
@@ -7,27 +7,24 @@ from typing import Annotated, Any
 import typer
 
 from rapid.base.text.plain_text import one_line
-from rapid.cli.exposure_names import resolve_exposure
 from rapid.cli.options import AsJson, DataFolderOption
 from rapid.cli.output import print_list, print_note, print_result
 from rapid.cli.shared_options import CommandGroup, OpenedBy
-from rapid.cli.sinks.compare import compare
 from rapid.cli.sinks.notes import list_publish_notes
-from rapid.cli.stores import DataStores, Stores
+from rapid.cli.stores import Stores
 from rapid.coordination.publishing.status import DestinationStatus, PublishStatus
 from rapid.coordination.publishing.store import get_status
-from rapid.errors import ConfigurationError, NotFoundError, StoreError
+from rapid.errors import ConfigurationError, StoreError
 from rapid.publish.metric_stores.documents import make_documents
-from rapid.publish.metric_stores.verify_job import to_verify_text
 from rapid.stores.products.naming import summary_key
 from rapid.stores.results.changes import DeliveryLedger, DueSummary
+from rapid.system.adapters.registry import load_adapter_classes
+from rapid.system.adapters.selection import select_adapters
 
 sinks_app = CommandGroup("Show the outbox: results that wait for delivery to other systems.")
 
-RUBINTV = "rubintv"
-"""The only sink that the results store does not track, because other programs may change its bucket."""
-
-BUCKETS = (RUBINTV, "rubintv_copy")
+MIRRORS = tuple(name for adapter in load_adapter_classes().values() for name in adapter.mirror_names)
+"""The sinks that the results store does not track, because other programs may change them."""
 
 
 def _open_stores(data: DataFolderOption = None) -> Stores:
@@ -39,48 +36,50 @@ SinkStores = Annotated[Stores, OpenedBy(_open_stores)]
 
 
 def _read_role_status(stores: Stores) -> PublishStatus | None:
-    """Return the status of the publish role, which alone knows RubinTV's bucket. Print a note if that remains unknown."""
+    """Return the status of the publish role, which alone knows the mirrors. Print a note if they remain unknown."""
     settings = stores.settings
-    if "redis_url" not in settings.model_fields_set and not settings.publish_rubintv:
+    expected = [adapter.mirror_names[0] for adapter in select_adapters(settings).values() if adapter.mirror_names]
+    if "redis_url" not in settings.model_fields_set and not expected:
         return None  # the command is only used on a data folder
+    subject = " and ".join(expected or MIRRORS[:1] or ["the publish role"])
     try:
         role_status = stores.job_queue.execute(get_status)
     except StoreError as error:
-        print_note(f"the state of {RUBINTV} is unknown: {error.message}")
+        print_note(f"the state of {subject} is unknown: {error.message}")
         return None
-    if settings.publish_rubintv and not _list_buckets(role_status):
-        print_note(f"the state of {RUBINTV} is unknown: no publish role reports on it")
+    if expected and not _list_mirrors(role_status):
+        print_note(f"the state of {subject} is unknown: no publish role reports on it")
     return role_status
 
 
-def _list_buckets(role_status: PublishStatus | None, sink: str = "") -> list[DestinationStatus]:
-    """Return the states of RubinTV's bucket and of its copy, or of the one that is named."""
+def _list_mirrors(role_status: PublishStatus | None, sink: str = "") -> list[DestinationStatus]:
+    """Return the states of the mirrors, or of the one that is named."""
     destinations = role_status.destinations if role_status else ()
-    return [entry for entry in destinations if entry.name in BUCKETS and sink in {"", entry.name}]
+    return [entry for entry in destinations if entry.name in MIRRORS and sink in {"", entry.name}]
 
 
-def _list_rubintv_totals(role_status: PublishStatus | None) -> Iterator[dict[str, Any]]:
-    """Yield RubinTV's rows of `status`, if its state is known."""
+def _list_mirror_totals(role_status: PublishStatus | None) -> Iterator[dict[str, Any]]:
+    """Yield the mirrors' rows of `status`, if their state is known."""
     if role_status is None:
         return
-    for bucket in _list_buckets(role_status):
-        oldest = datetime.fromtimestamp(role_status.at_ms / 1000, UTC) - timedelta(seconds=bucket.oldest_s)
+    for mirror in _list_mirrors(role_status):
+        oldest = datetime.fromtimestamp(role_status.at_ms / 1000, UTC) - timedelta(seconds=mirror.oldest_s)
         yield {
-            "sink": bucket.name,
+            "sink": mirror.name,
             "camera": role_status.camera,
-            "n_waiting": bucket.n_waiting,
-            "oldest": oldest.isoformat(timespec="seconds") if bucket.n_waiting else None,
-            "n_dead": bucket.n_dead,
-            "n_sent": bucket.n_sent,
+            "n_waiting": mirror.n_waiting,
+            "oldest": oldest.isoformat(timespec="seconds") if mirror.n_waiting else None,
+            "n_dead": mirror.n_dead,
+            "n_sent": mirror.n_sent,
         }
 
 
-def _list_rubintv_failures(bucket: DestinationStatus, *, limit: int) -> Iterator[dict[str, Any]]:
-    """Yield a bucket's rows of `list_failed`, newest first."""
-    for message in sorted(bucket.dead, key=lambda message: message.at, reverse=True)[:limit]:
+def _list_mirror_failures(mirror: DestinationStatus, *, limit: int) -> Iterator[dict[str, Any]]:
+    """Yield a mirror's rows of `list_failed`, newest first."""
+    for message in sorted(mirror.dead, key=lambda message: message.at, reverse=True)[:limit]:
         died_at = message.at.isoformat(timespec="seconds")
         yield {
-            "sink": bucket.name,
+            "sink": mirror.name,
             "what": message.key,
             "died_at": died_at,
             "why": message.error,
@@ -96,7 +95,7 @@ def _list_destinations(deliveries: DeliveryLedger, sink: str = "") -> list[tuple
     """
     destinations = [(destination[0].partition(" ")[0], destination) for destination in deliveries.list_destinations()]
     selected = [(name, destination) for name, destination in destinations if sink in {"", name}]
-    if sink not in {"", *BUCKETS} and not selected:
+    if sink not in {"", *MIRRORS} and not selected:
         names = ", ".join(sorted({name for name, _ in destinations})) or "none"
         raise ConfigurationError("sink", f"nothing was sent to {sink[:60]!r} (known: {names})")
     return selected
@@ -117,7 +116,7 @@ def status(stores: SinkStores, as_json: AsJson = False) -> None:
             {"sink": name, "camera": destination[1], "n_waiting": n_waiting, "oldest": since, "n_dead": n_failed}
         )
     role_status = _read_role_status(stores)
-    rows += _list_rubintv_totals(role_status)
+    rows += _list_mirror_totals(role_status)
 
     def format_row(row: dict[str, Any]) -> str:
         since = f" since {row['oldest']}" if row["oldest"] else ""
@@ -128,7 +127,8 @@ def status(stores: SinkStores, as_json: AsJson = False) -> None:
         rows,
         format_row,
         as_json=as_json,
-        if_empty=f"no deliveries are recorded; those to {RUBINTV} are shown only while the publish role runs",
+        if_empty="no deliveries are recorded"
+        + "".join(f"; those to {name} are shown only while the publish role runs" for name in MIRRORS[:1]),
     )
     if not as_json and role_status and (notes := list_publish_notes(role_status)):
         print("", *notes, sep="\n")
@@ -172,9 +172,9 @@ def list_failed(
         for name, destination in _list_destinations(deliveries, sink)
         for failure in deliveries.list_rejected(*destination, limit=limit)
     ]
-    if sink in {"", *BUCKETS}:
-        for bucket in _list_buckets(_read_role_status(stores), sink):
-            rows += _list_rubintv_failures(bucket, limit=limit)
+    if sink in {"", *MIRRORS}:
+        for mirror in _list_mirrors(_read_role_status(stores), sink):
+            rows += _list_mirror_failures(mirror, limit=limit)
 
     def format_row(row: dict[str, Any]) -> str:
         return f"{row['died_at']}  {row['sink']:10} {one_line(row['what'])}: {one_line(row['why'])}"
@@ -192,36 +192,8 @@ def retry(
 
     Example: rapid sinks retry influx
     """
-    if sink in BUCKETS:
-        raise ConfigurationError(
-            "sink", f"{RUBINTV} is compared with its bucket instead: run rapid publish --night DAY"
-        )
+    if sink in MIRRORS:
+        raise ConfigurationError("sink", f"{sink} is compared with the results instead: run rapid publish --night DAY")
     deliveries = DeliveryLedger(stores.results.engine)
     n_retried = sum(deliveries.retry_rejected(*destination) for _, destination in _list_destinations(deliveries, sink))
     print_result({"sink": sink, "n_revived": n_retried}, f"queued again: {n_retried}", as_json=as_json)
-
-
-sinks_app.command("compare")(compare)
-
-
-@sinks_app.command("export")
-def export(
-    stores: DataStores,
-    exposure: Annotated[str, typer.Argument(help="Exposure: its id, file name, time or number.")],
-    pipeline: Annotated[str, typer.Option(help="Only the metrics of this pipeline.")] = "",
-) -> None:
-    """Print the metrics of an exposure as lsst.verify jobs in JSON.
-
-    Example: rapid sinks export 2026112000012
-    """
-    exposure_id, documents = resolve_exposure(exposure, stores), []
-    camera_name, results = stores.camera.name, stores.results
-    for summary in results.summary_versions(camera_name, exposure_id):
-        newest = results.latest_summary(camera_name, exposure_id, pipeline=summary.pipeline, run=summary.run)
-        if newest is None or newest.version != summary.version or (pipeline and summary.pipeline != pipeline):
-            continue
-        detector_results = results.results(exposure_id, camera=camera_name, run=summary.run, pipeline=summary.pipeline)
-        documents += make_documents(summary, detector_results)
-    if not documents:
-        raise NotFoundError("summary of exposure", exposure_id, camera_name)
-    print(to_verify_text(documents))

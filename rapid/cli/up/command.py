@@ -7,18 +7,19 @@ import threading
 from collections.abc import Iterator
 from functools import partial
 from pathlib import Path
-from typing import TYPE_CHECKING, Annotated, TextIO
+from typing import TYPE_CHECKING, Annotated, Any, TextIO
 
 import typer
 
 from rapid.base.runtime.process_start import begin_startup, end_startup
 from rapid.base.text.plurals import pluralize
+from rapid.cli.adapter_options import list_adapter_options
 from rapid.cli.options import CameraName, DataFolderOption, Host, Port
+from rapid.cli.shared_options import add_options
 from rapid.cli.stores import Stores
 from rapid.cli.up.settings import (
     check_definitions,
     has_authentication,
-    make_absolute,
     prepare_access,
     prepare_stores,
     protect_data_folder,
@@ -38,6 +39,7 @@ DISPLAY_WAIT_S = 120.0
 """Maximum time for which the message that the workers are ready waits for the display [s]."""
 
 
+@add_options(**list_adapter_options("up"))
 def up(
     folder: Annotated[
         str | None,
@@ -69,13 +71,7 @@ def up(
     redis: Annotated[
         str | None, typer.Option(help="Use this Redis or Valkey server instead of starting one [RAPID_REDIS_URL].")
     ] = None,
-    rubintv: Annotated[
-        str | None, typer.Option(help="Publish to RubinTV's bucket: s3://... or a directory [RAPID_PUBLISH_RUBINTV].")
-    ] = None,
-    butler: Annotated[
-        str | None, typer.Option(help="Ingest raws into this new or existing Butler repository [RAPID_BUTLER_REPO].")
-    ] = None,
-    consdb: Annotated[str | None, typer.Option(help="Send rows to this ConsDB server [RAPID_PUBLISH_CONSDB].")] = None,
+    **adapter_settings: Any,
 ) -> None:
     """Run all roles on one machine and process the raws that arrive, until stopped.
 
@@ -107,9 +103,7 @@ def up(
         port=port,
         host=host,
         redis_url=redis or None,
-        publish_rubintv=rubintv,
-        publish_consdb=consdb,
-        butler_repo=None if butler is None else make_absolute(butler),
+        **adapter_settings,
     )
 
     settings, folders = resolve_raws(settings)
@@ -218,11 +212,12 @@ def _describe_redis(supervisor: "Supervisor", *, is_embedded: bool) -> str:
 def _print_sources(settings: "RoleSettings", redis_url: str) -> None:
     """Print the other addresses."""
     from rapid.redaction import hide_known_secrets
-    from rapid.system.role_settings import needs_ingest
+    from rapid.system.adapters.selection import select_adapters
 
     _print_line(f"raws      {hide_known_secrets(settings.raws)}")
-    if needs_ingest(settings):
-        _print_line(f"butler    {hide_known_secrets(settings.butler)}")
+    for adapter in select_adapters(settings).values():
+        for word, address in adapter.describe().items():
+            _print_line(f"{word:9} {hide_known_secrets(address)}")
     _print_line(f"redis     {redis_url}")
     _print_line("Ctrl-C stops the analysis.")
 

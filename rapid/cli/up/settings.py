@@ -15,14 +15,13 @@ if TYPE_CHECKING:
 
 def resolve_raws(settings: "RoleSettings") -> "tuple[RoleSettings, list[Path]]":
     """Return the settings with absolute locations of the raws, and the folders among these."""
-    from rapid.system.ingest import BUTLER_PREFIX
+    from rapid.base.runtime.plugins import find_source_name
 
     if not settings.raws:
         raise typer.BadParameter(
             "give the folder of the raws (rapid up FOLDER), or set RAPID_RAWS, or `raws:` in rapid.yaml"
         )
-    is_repository = settings.raws.startswith(BUTLER_PREFIX)
-    locations = [settings.raws] if is_repository else list(map(make_absolute, settings.raw_locations))
+    locations = [settings.raws] if find_source_name(settings.raws) else list(map(make_absolute, settings.raw_locations))
     folders = [Path(location) for location in locations if location.startswith("/")]
     return settings.model_copy(update={"raws": ",".join(locations)}), folders
 
@@ -84,11 +83,10 @@ def check_definitions(settings: "RoleSettings") -> None:
 
 
 def prepare_stores(settings: "RoleSettings", folders: list[Path], *, starts_redis: bool) -> None:
-    """Make the folders of the raws, save the camera's definition, and check Redis and the Butler."""
+    """Make the folders of the raws, save the camera's definition, and check Redis and the adapters."""
+    from rapid.system.adapters.selection import select_adapters
     from rapid.system.camera_definitions import save_definition
-    from rapid.system.ingest import check_ingest
     from rapid.system.preparation import check_redis
-    from rapid.system.role_settings import needs_ingest
 
     for folder in folders:
         _make_raws_folder(folder)
@@ -96,8 +94,8 @@ def prepare_stores(settings: "RoleSettings", folders: list[Path], *, starts_redi
         check_redis(settings.redis_url, settings.camera)
 
     save_definition(settings.data, settings.camera)
-    if needs_ingest(settings):
-        check_ingest(settings)
+    for adapter in select_adapters(settings).values():
+        adapter.check()
 
 
 def has_authentication(settings: "RoleSettings") -> bool:

@@ -20,8 +20,8 @@ from rapid.coordination.requests.commands import PUSHED_ANSWER_TTL_MS, REDIS_RET
 from rapid.coordination.requests.errors import QueueFullError, to_request_fault
 from rapid.coordination.requests.exposure_names import read_named_request
 from rapid.coordination.requests.models import RequestFault, RequestRecord, RequestSpec, RequestState
-from rapid.coordination.requests.pushed import ACTIVE_OPTICS_LIST, PushedList, answer_key, list_spellings, read_pushed
 from rapid.coordination.requests.reading import MAX_BYTES
+from rapid.coordination.requests.request_lists import RequestList, list_spellings, load_request_lists
 from rapid.errors import BadRequestError, RapidError, RefusedError, StoreError
 from rapid.head.requests.open_requests import ANSWER_KEY_FIELD, OpenRequests
 from rapid.head.requests.request_context import RequestContext, require_spec
@@ -67,7 +67,7 @@ class RequestIntake:
     open_requests
         Collection for accepted requests.
     accepts_jobs
-        Whether the jobs of OCPS are accepted.
+        Whether the jobs of a Universal Worker Service (UWS) are accepted.
     """
 
     def __init__(
@@ -82,6 +82,7 @@ class RequestIntake:
         self._open_requests = open_requests
         self._max_open = max_open
         self._accepts_jobs = accepts_jobs
+        self.pushed_lists = load_request_lists()
 
     async def restore(self) -> None:
         """Restore the requests that Redis has lost, and continue those that have not ended."""
@@ -149,7 +150,7 @@ class RequestIntake:
             await self._handle_entries(entries)
         await self._handle_entries(await self._request_queue.next_posts())
 
-    async def watch_pushed(self, pushed_list: PushedList) -> None:
+    async def watch_pushed(self, pushed_list: RequestList) -> None:
         """Collect the next requests that scripts push onto one Redis list, under any spelling of the camera's name."""
         if self._is_redis_cluster is None:
             self._is_redis_cluster = await self._job_queue.connection.run(is_on_cluster())
@@ -197,11 +198,11 @@ class RequestIntake:
                 return
             if "value" in entry.fields:
                 kind, _, spelling = entry.text("kind").partition(" ")
-                key = answer_key(spelling or self._context.camera.name, kind, entry.fields["value"])
+                if (pushed_list := self.pushed_lists.get(kind)) is None:
+                    raise BadRequestError("kind", f"there is no list {kind[:40]!r}")
+                key = pushed_list.answer_key(spelling or self._context.camera.name, entry.fields["value"])
                 draft_record = draft_record.model_copy(update={"outside": {ANSWER_KEY_FIELD: key}})
-                spec = read_pushed(kind, entry.fields["value"])
-                if kind == ACTIVE_OPTICS_LIST and (chosen := (await self._control.read()).state.wavefront_pipeline):
-                    spec = spec.model_copy(update={"pipeline": chosen})
+                spec = pushed_list.read(entry.fields["value"], (await self._control.read()).state)
             else:
                 draft_record = draft_record.model_copy(update={"outside": entry.outside})
                 spec = await self._read_spec(entry.fields.get("request", b""))

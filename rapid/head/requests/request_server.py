@@ -17,7 +17,6 @@ from rapid.base.runtime.tasks import cancel, run_until_first_ends
 from rapid.coordination.requests.archive import ARCHIVE_RETENTION_MS
 from rapid.coordination.requests.errors import to_request_fault
 from rapid.coordination.requests.models import RequestFault, RequestState
-from rapid.coordination.requests.pushed import PUSHED_LISTS
 from rapid.errors import RapidError, StoreError
 from rapid.head.requests.accept import RequestIntake
 from rapid.head.requests.known_exposures import ExposureFinder
@@ -69,9 +68,9 @@ class RequestServer(LeaderService):
             analyses=context.settings.analyses,
         )
         self.open_requests = context.open_requests
-        self._answers_ocps = context.settings.answers_ocps
+        self._answers_scripts = context.settings.answers_scripts
         self._intake = RequestIntake(
-            self._request_context, self.open_requests, max_open=max_open, accepts_jobs=self._answers_ocps
+            self._request_context, self.open_requests, max_open=max_open, accepts_jobs=self._answers_scripts
         )
 
     async def prepare(self) -> None:
@@ -93,7 +92,7 @@ class RequestServer(LeaderService):
         RefusedError
             Raised if another head is the leader.
         """
-        pushed_lists = PUSHED_LISTS if self._answers_ocps else ()
+        pushed_lists = self._intake.pushed_lists.values() if self._answers_scripts else ()
         async with self._job_queue.feed.follow(
             lambda event: event.kind in FOLLOWED_EVENTS, on_gap=self._handle_missed_events
         ) as follower:

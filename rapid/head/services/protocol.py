@@ -5,7 +5,7 @@ Redis and the results store alone. To add one, subclass `LeaderService` and list
 """
 
 from abc import ABC, abstractmethod
-from collections.abc import Callable, Sequence
+from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import dataclass, field
 from functools import cached_property
 from pathlib import Path
@@ -13,7 +13,6 @@ from typing import TYPE_CHECKING, ClassVar
 
 from rapid.coordination.campaign.plan import Listing
 from rapid.coordination.control.backup import ControlBackup
-from rapid.coordination.control.rubintv_commands import RubinTVCommands
 from rapid.coordination.requests.archive import RequestArchive
 from rapid.coordination.requests.store import AsyncRequestQueue
 from rapid.definitions.camera.models import Camera
@@ -44,8 +43,8 @@ class ServiceSettings:
         The alert rules and where their values are read; None for the default rules.
     analyses
         The stores and limits of analyses; None refuses requests for them.
-    answers_ocps
-        Whether to answer the requests that come through OCPS, in Redis lists or as jobs.
+    answers_scripts
+        Whether to answer the requests of the observatory's scripts, which come in Redis lists or as jobs.
     buckets
         The watched buckets, whose lost notifications raise an alert.
     build_calibs
@@ -62,15 +61,15 @@ class ServiceSettings:
         Returns the cleanup of the products and calibs; None deletes nothing.
     raws
         The locations of the raws, in which those that were gone are sought.
-    rubintv
-        The handler of RubinTV's admin page; None ignores that page.
+    run_adapters
+        Does the work of the adapters for one term. The leadership ends if it returns.
     thresholds
         File with the site's own thresholds for verifying calibs.
     """
 
     alerts: AlertSettings | None = None
     analyses: AnalysisSettings | None = None
-    answers_ocps: bool = True
+    answers_scripts: bool = True
     buckets: "Sequence[BucketSource]" = ()
     build_calibs: bool = True
     calibs: Path | None = None
@@ -79,7 +78,7 @@ class ServiceSettings:
     listing: Listing | None = None
     make_cleanup: "Callable[[ResultsStore], Cleanup] | None" = None
     raws: str = ""
-    rubintv: RubinTVCommands | None = None
+    run_adapters: Callable[[], Awaitable[None]] | None = None
     thresholds: Path | None = None
     requirements: Path | None = None
 

@@ -5,10 +5,11 @@ from rapid.head.calibs.builds import CalibBuilder
 from rapid.head.calibs.files import LostCalibReplacer, NewCalibReader
 from rapid.head.due.service import DueJobService
 from rapid.head.requests.request_server import RequestServer
+from rapid.head.services.adapters import AdapterService
 from rapid.head.services.analysis_check import AnalysisCheck
 from rapid.head.services.cleanup import IdleCleanup
 from rapid.head.services.cluster_orders import ClusterOrderRunner
-from rapid.head.services.control import ControlBackupService, QueueTimers, RubinTVService
+from rapid.head.services.control import ControlBackupService, QueueTimers
 from rapid.head.services.failures import FailureRecorder
 from rapid.head.services.gaia_fields import GaiaPrefetcher
 from rapid.head.services.notifications import ForwardedNotifications
@@ -37,6 +38,6 @@ SERVICES: tuple[type[LeaderService], ...] = (
     LostCalibReplacer,
     CalibBuilder,
     IdleCleanup,
-    RubinTVService,
+    AdapterService,
 )
 """The leader services. They are prepared in this order and then run concurrently."""

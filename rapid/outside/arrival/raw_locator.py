@@ -14,6 +14,7 @@ from dataclasses import dataclass
 from functools import cache, lru_cache
 from pathlib import Path
 
+from rapid.base.runtime.plugins import find_source_name
 from rapid.base.text.locations import split_locations
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.byte_ranges import Content, compute_checksum
@@ -341,7 +342,7 @@ class RawLocator:
 def list_folders(raws: str) -> list[Path]:
     """Return the folders among the locations in the setting ``raws``."""
     locations = (location for location in split_locations(raws) if not is_s3_uri(location))
-    return [url_to_path(location).absolute() for location in locations if not location.startswith("butler:")]
+    return [url_to_path(location).absolute() for location in locations if not find_source_name(location)]
 
 
 def _has_ends(file: str, version: StoredRawVersion) -> bool:

@@ -1,1 +1,1 @@
-"""Raws and results in a Butler repository of the observatory. Needs the extra ``butler``."""
+"""The classes with which a Butler reads our files. Repositories store their import path, so it must not change."""

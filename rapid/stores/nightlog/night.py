@@ -1,7 +1,7 @@
 """Select one summary for each exposure, for the reports of a night.
 
 Three reports use them: the HTML report (`rapid.reports.report`), the numbers for scripts
-(`rapid.reports.rollup`) and RubinTV's (`rapid.publish.rubintv.night_report`). `payloads.night` aggregates them.
+(`rapid.reports.rollup`) and RubinTV's (`rapid.rubin.rubintv.night_report`). `payloads.night` aggregates them.
 """
 
 from collections.abc import Iterable, Mapping, Sequence

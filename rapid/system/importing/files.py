@@ -3,7 +3,7 @@
 import re
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from pathlib import Path
-from typing import NamedTuple
+from typing import NamedTuple, Protocol
 
 import yaml
 
@@ -35,6 +35,20 @@ class Table(NamedTuple):
     columns: Sequence[str]
     read: Callable[[Sequence[str]], Rows]
     units: Mapping[str, str] = {}
+
+
+class TableService(Protocol):
+    """A server with the tables of one camera's past nights. It raises `StoreError` if it gives no usable answer."""
+
+    camera: str
+
+    def list_nights(self, first: int, last: int) -> list[int]:
+        """Return the nights with exposures in a range, oldest first."""
+        ...
+
+    def open_night(self, day_obs: int) -> Iterator[Table]:
+        """Yield the tables of a night."""
+        ...
 
 
 def list_table_files(paths: Iterable[Path], warn: Callable[[str], None]) -> list[Path]:

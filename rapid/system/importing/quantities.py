@@ -16,13 +16,12 @@ from rapid.base.runtime.iterables import drop_repeats
 from rapid.base.runtime.mappings import drop_keys
 from rapid.base.text.known_names import suggest_names
 from rapid.base.text.site_tables import normalize_column, split_unit
+from rapid.definitions.consdb_columns import RENAMED_COLUMNS, ZERO_POINTS_PER_SECOND, load_columns
 from rapid.definitions.exposure.header_values import mjd_to_datetime, parse_iso_datetime
 from rapid.definitions.exposure.identifier_parsing import parse_day, parse_exposure_name
 from rapid.definitions.exposure.times import tai_offset_s
 from rapid.definitions.metrics import metric_catalogue, metric_table
 from rapid.errors import ConfigurationError
-from rapid.publish.consdb_conventions import RENAMED_COLUMNS
-from rapid.publish.consdb_rows import ZERO_POINTS_PER_SECOND, load_columns
 from rapid.system.importing.account import RowAccount
 from rapid.system.importing.files import TIME_SCALE, Table
 from rapid.system.importing.units import ZONE_OFFSETS_H, find_factor, find_time_scale, spell_unit

@@ -18,12 +18,11 @@ from rapid.stores.results.imported import ImportedStore
 from rapid.stores.results.store import ResultsStore
 from rapid.system.importing.account import RowAccount, RowOutcome
 from rapid.system.importing.cameras import CameraChooser
-from rapid.system.importing.files import open_table
+from rapid.system.importing.files import TableService, open_table
 from rapid.system.importing.known_exposures import ExposureSpan, find_known
 from rapid.system.importing.nights import NightImporter
 from rapid.system.importing.quantities import ID_QUANTITIES, ColumnFinder
 from rapid.system.importing.report import ImportReport, NightImport, ReportBuilder
-from rapid.system.importing.service import ConsDBTables
 from rapid.system.importing.visits import Visit, VisitCollector, find_begin, is_whole_minute
 
 ALL_NIGHTS = (0, 99_999_999)
@@ -56,7 +55,7 @@ class ImportPlan:
     cameras: CameraChooser
     requirements: Requirements
     files: Sequence[Path] = ()
-    service: ConsDBTables | None = None
+    service: TableService | None = None
     only_camera: bool = False
     nights: tuple[int, int] = ALL_NIGHTS
     columns: Sequence[str] = ()

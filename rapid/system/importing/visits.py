@@ -12,12 +12,12 @@ from pathlib import Path
 from rapid.base.text.site_tables import TableRow
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.camera.store import load_camera
+from rapid.definitions.consdb_columns import ccd_id
 from rapid.definitions.exposure.common_keys import has_rubin_headers
 from rapid.definitions.exposure.identifier_parsing import check_exposure_id, find_detector
 from rapid.definitions.exposure.ids import N_SEQ_NUMS, exposure_id_to_day_obs, has_plausible_date, make_exposure_id
 from rapid.definitions.exposure.times import tai_to_utc
 from rapid.errors import ConfigurationError, NotFoundError
-from rapid.publish.consdb_rows import ccd_id
 from rapid.stores.alerts.store import start_of_observing_day
 from rapid.system.importing.account import RowAccount, RowOutcome, RowPlace
 from rapid.system.importing.files import Table

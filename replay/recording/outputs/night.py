@@ -104,7 +104,7 @@ def publish_stored_night(task: OutputsTask, *, settings: RoleSettings, stall_s: 
     """
     with tempfile.TemporaryDirectory(prefix="rapid-outputs-") as folder:
         stores = {"results_url": settings.results, "products_url": settings.products}
-        scratch = settings.model_copy(update={"data": Path(folder), "butler_repo": "", **stores})
+        scratch = settings.model_copy(update={"data": Path(folder), **stores})
         supervisor = Supervisor(
             scratch,
             n_workers=0,

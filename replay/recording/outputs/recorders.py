@@ -3,27 +3,26 @@
 import contextlib
 import json
 import zlib
-from collections.abc import Iterator, Mapping, Sequence
-from datetime import UTC, datetime
+from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import dataclass
+from pathlib import Path
 from typing import Any
 
 import structlog
 
 from rapid.base.text.json_text import encode_json
-from rapid.definitions.camera.store import load_camera
 from rapid.job_queue.models import PROMPT
-from rapid.publish.active_optics import ActiveOpticsDestination
 from rapid.publish.delivery import Delivery, ResultsDestination
 from rapid.publish.destinations import RowSink
 from rapid.publish.messages import OutboxMessage
-from rapid.publish.outbox import Outbox
-from rapid.publish.pointing_offsets import PointingOffsetFiles
 from rapid.publish.role import Publisher
 from rapid.stores.results.models import CalibRecord, DetectorResult, ExposureSummary
 from rapid.stores.results.store import ResultsStore
+from rapid.system.adapters import Adapter
 from rapid.system.publish_parts import REAL_PARTS, PublishParts
+from rapid.system.role_settings import RoleSettings
 from replay.recording.models import OutputTable
-from replay.recording.outputs.server import Inbox
+from replay.recording.outputs.server import Inbox, NamedRow
 from replay.recording.outputs.tables import make_table, remove_timing
 
 log = structlog.get_logger()
@@ -71,7 +70,7 @@ class RecordedDestination(ResultsDestination):
         batch, _, body = data.partition(b"\n")
         with self._recording_failure():
             self._destination.send(parcel, body)
-            if isinstance(self._destination, _UnsentPlugin | PointingOffsetFiles):
+            if isinstance(self._destination, _UnsentPlugin):
                 self._inbox.add(self.name, [("message", "", _read_body(body))])
         self._keep(*json.loads(batch))
 
@@ -126,67 +125,48 @@ class _UnsentPlugin(ResultsDestination):
         """Send nothing."""
 
 
-class _ZernikeRecorder:
-    """Takes the place of `rapid.outside.butler.zernike_tables.ZernikeTables`."""
+@dataclass
+class InboxRecorder:
+    """An inbox with its server and a folder, as a `rapid.system.adapters.Recorder`."""
 
-    butler = None
+    inbox: Inbox
+    url: str
+    folder: Path
 
-    def __init__(self, inbox: Inbox) -> None:
-        self._inbox = inbox
+    def add_rows(self, destination: str, rows: Iterable[NamedRow]) -> None:
+        """Keep some rows."""
+        self.inbox.add(destination, rows)
 
-    def has_visit(self, *_: object) -> bool:
-        return True
-
-    def put(self, instrument: str, visit: int, tables: Mapping[int, Any], **_: object) -> None:
-        for detector, table in tables.items():
-            average = table.as_array()[0]
-            row = dict(zip(average.dtype.names, average.tolist(), strict=True), visit=visit)
-            self._inbox.add(
-                ActiveOpticsDestination.name, [("zernikes", load_camera(instrument).by_id[detector].name, row)]
-            )
-
-    def complete(self, *_: object) -> list[int]:
-        return []  # Which corners get a placeholder depends on the speed of the night.
-
-
-class _RecordedActiveOptics(ActiveOpticsDestination):
-    """The destination of wavefronts, with a recorder as its repository."""
-
-    repository: _ZernikeRecorder
-
-    def payload(self, summary: ExposureSummary, results: list[DetectorResult]) -> bytes | None:
-        # A night may be recorded long after it was observed.
-        return super().payload(summary.model_copy(update={"gathered_at": datetime.now(UTC)}), results)
-
-    def _open(self) -> Any:
-        return self.repository
-
-
-class _DocumentOutbox(Outbox):
-    """An outbox that drops pictures before they are drawn."""
-
-    def enqueue(self, message: OutboxMessage) -> bool:
-        return message.content_type == "application/json" and super().enqueue(message)
+    def add_message(self, destination: str, body: bytes) -> None:
+        """Keep the body of a message."""
+        self.inbox.add(destination, [("message", "", _read_body(body))])
 
 
 class RecordingParts(PublishParts):
-    """Makes the parts of a recorded publish role, and remembers them."""
+    """Makes the parts of a recorded publish role, and remembers them.
+
+    Attributes
+    ----------
+    adapters
+        The adapters that send to the recorder. Those of the site are never used.
+    """
 
     def __init__(self, inbox: Inbox) -> None:
+        self.adapters: dict[str, Adapter] = {}
         self.publisher: Publisher | None = None
         self.sinks: Sequence[RowSink] = ()
         self.destinations: dict[str, RecordedDestination] = {}
         self._inbox = inbox
 
     def make_publisher(self, *arguments: Any, **options: Any) -> Publisher:
-        """Return a main loop that reads the stored nights only at its start."""
+        """Return the main loop."""
         self.sinks = options.get("sinks", ())
-        self.publisher = super().make_publisher(*arguments, settle_s=NEVER_S, **options)
+        self.publisher = super().make_publisher(*arguments, **options)
         return self.publisher
 
-    def make_bucket_outbox(self, *arguments: Any, **options: Any) -> Outbox:
-        """Return an outbox for RubinTV's tables and texts."""
-        return _DocumentOutbox(*arguments, **options)
+    def make_adapters(self, settings: RoleSettings) -> dict[str, Adapter]:  # noqa: ARG002 - they have these settings
+        """Return the redirected adapters."""
+        return self.adapters
 
     def make_delivery(self, destination: ResultsDestination, results: ResultsStore, **options: Any) -> Delivery:
         """Return a recorded delivery that searches only when an event wakes it."""
@@ -196,9 +176,3 @@ class RecordingParts(PublishParts):
     def make_plugin(self, name: str) -> ResultsDestination:
         """Return a plugin that sends nothing."""
         return _UnsentPlugin(name)
-
-    def make_active_optics(self, *arguments: Any, **options: Any) -> ActiveOpticsDestination:
-        """Return a destination of wavefronts that needs no Butler."""
-        destination = _RecordedActiveOptics(*arguments, **options)
-        destination.repository = _ZernikeRecorder(self._inbox)
-        return destination

@@ -4,24 +4,22 @@ import asyncio
 import contextlib
 from collections.abc import AsyncIterator, Awaitable, Callable, Sequence
 from pathlib import Path
-from typing import Any
 
 import yaml
 
 from rapid.base.text.plurals import pluralize
 from rapid.definitions.duties import Duty
-from rapid.outside.butler.set_point import DESIGN
 from rapid.publish.alerts.sender import AlertSender
 from rapid.publish.delivery import Delivery
-from rapid.publish.rubintv.channels import load_catalogue
 from rapid.stores.results.changes import DeliveryLedger
 from rapid.stores.results.models import ExposureSummary
 from rapid.stores.results.store import ResultsStore
+from rapid.system.adapters.selection import make_adapters
 from rapid.system.publish import run_publish
-from rapid.system.settings import RoleSettings, withhold_duties
+from rapid.system.settings import RoleSettings
 from replay.recording.models import ALERTS, OutputTable
 from replay.recording.outputs.files import read_files
-from replay.recording.outputs.recorders import RecordingParts
+from replay.recording.outputs.recorders import InboxRecorder, RecordingParts
 from replay.recording.outputs.server import Inbox, serve_inbox
 from replay.stalls import POLL_S
 
@@ -29,17 +27,15 @@ INHERITED_SETTINGS = ("camera", "name", "redis_url", "outage_s")
 """All other settings have their defaults, so that no destination of the site is reached, not even one of a new kind."""
 
 MAX_NIGHTS = 1000
-REPORT_INTERVAL_S = 1.0
 
 ReportWait = Callable[[str], None]
 """Is told what is being waited for. A text that it has not had before means progress."""
 
 
 def make_recorder_settings(site: RoleSettings, folder: Path, url: str) -> RoleSettings:
-    """Return settings with every destination that can be recorded, in a folder or at the server of an inbox."""
+    """Return settings without any destination, whose alerts go to the server of an inbox."""
     folder.mkdir(parents=True, exist_ok=True)
     (folder / "alerts.yaml").write_text(yaml.safe_dump({"receivers": [{"webhook": f"{url}/{ALERTS}"}]}))
-    (folder / "channels.yaml").write_text(yaml.safe_dump(_describe_tables(site)))
 
     return RoleSettings.model_construct(
         **{name: getattr(site, name) for name in INHERITED_SETTINGS},
@@ -48,26 +44,8 @@ def make_recorder_settings(site: RoleSettings, folder: Path, url: str) -> RoleSe
         products_url=site.products,
         port=0,
         alerts=folder / "alerts.yaml",
-        publish_channels=folder / "channels.yaml",
-        publish_rubintv=str(folder / "files" / "rubintv"),
-        publish_pointing=folder / "files" / "pointing",
-        publish_consdb=f"{url}/consdb",
-        publish_influx={"url": f"{url}/influx", "database": "rapid"},
-        publish_sasquatch={"url": f"{url}/sasquatch"},
-        publish_aos=str(folder),
-        publish_aos_set_point=DESIGN,
-        publish_cluster=False,
         publish_nights=MAX_NIGHTS,
-        publish_report_interval_s=REPORT_INTERVAL_S,
     )
-
-
-def _describe_tables(site: RoleSettings) -> dict[str, Any]:
-    """Return the site's file of channels and columns, in which no row or cell depends on whether a plot was drawn."""
-    catalogue = load_catalogue(site.camera, site.publish_channels).model_dump(mode="json", exclude_defaults=True)
-    cameras = [camera | {"rows": "all", "channels": {}} for camera in catalogue["cameras"]]
-    entry = {"cameras": cameras, "consdb": catalogue.get("consdb") or site.camera.lower()}
-    return {"columns": catalogue["columns"], "cameras": {site.camera: entry}}
 
 
 class RecordedRole:
@@ -96,7 +74,11 @@ class RecordedRole:
         with serve_inbox(self.inbox) as url:
             settings = make_recorder_settings(self._site, self._folder, url)
             if only_alerts:
-                settings = withhold_duties(settings.model_copy(update={"shadow": True, "duties": Duty.ALERTS.value}))
+                settings = settings.model_copy(update={"shadow": True, "duties": Duty.ALERTS.value})
+            recorder = InboxRecorder(self.inbox, url, self._folder)
+            for name, adapter in make_adapters(self._site).items():
+                if redirected := adapter.redirect(settings, recorder):
+                    self._parts.adapters[name] = redirected
 
             async with asyncio.TaskGroup() as tasks:
                 tasks.create_task(run_publish(settings, stop, parts=self._parts))

@@ -11,7 +11,7 @@ import yaml
 
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.exposure.header_corrections import corrected_comcam, corrected_lsstcam
-from rapid.system.importing.service import EXPOSURE_TABLE
+from rapid.rubin.consdb.tables import EXPOSURE_TABLE
 from tests.run_all import ROOT
 from tests.support.waiting import TIMEOUT_S
 

@@ -38,16 +38,17 @@ from rapid.outside.kafka.models import parse_kafka
 from rapid.outside.kafka.subscription import Subscription
 from rapid.outside.kafka.values import ValueDecoder
 from rapid.outside.telemetry.reader import open_telemetry
-from rapid.publish.consdb import ConsDBClient
 from rapid.publish.messages import OutboxMessage
+from rapid.rubin.consdb.client import ConsDBClient
+from rapid.rubin.sasquatch.adapter import SasquatchAdapter
 from rapid.stores.alerts.models import AlertCondition
 from rapid.stores.alerts.store import AlertStore
 from rapid.stores.products import s3
 from rapid.stores.products.store import open_products
 from rapid.stores.results.store import open_results
+from rapid.system.adapters.influx import InfluxAdapter
 from rapid.system.alerts import make_alert_senders
 from rapid.system.logs import configure_logs
-from rapid.system.metric_sinks import open_sinks
 from rapid.system.settings import make_settings
 from tests.support.kafka_login import make_login_options, serve_login
 from tests.support.outside.kafka import Broker
@@ -229,7 +230,8 @@ def call_destinations(outputs: Outputs, url: str, folder) -> None:
         "schema registry": lambda: ValueDecoder(url).decode(bytes(6)),
         "webhook of the ingest role": lambda: post_to_webhook(FoundFile("file", 1, rule)),
     }
-    for index, sink in enumerate([*open_sinks(settings).values(), *open_sinks(influx_2).values()]):
+    adapters = InfluxAdapter(settings), SasquatchAdapter(settings), InfluxAdapter(influx_2)
+    for index, sink in enumerate(adapter.open_sink() for adapter in adapters):
         calls[f"{sink.name} {index}"] = partial(sink.send, [make_document()])
     for name, call in calls.items():
         outputs.record(name, call)

@@ -34,7 +34,6 @@ from rapid.ingest.files import FileRule, FoundFile, post_to_webhook
 from rapid.job_queue.client import AsyncJobQueue
 from rapid.job_queue.models import EventKind
 from rapid.job_queue.valkey import EmbeddedValkey
-from rapid.outside.butler.repository import RepositorySettings, open_reader, open_repository
 from rapid.outside.gaia.cache import GaiaCache
 from rapid.outside.kafka.models import KafkaConfig
 from rapid.outside.kafka.subscription import Subscription
@@ -42,18 +41,19 @@ from rapid.outside.kafka.values import ValueDecoder
 from rapid.outside.telemetry.influx import TelemetryError
 from rapid.outside.telemetry.reader import open_telemetry
 from rapid.publish import delivery
-from rapid.publish.active_optics import ActiveOpticsDestination
 from rapid.publish.alerts import compose
 from rapid.publish.alerts.channels import mail
 from rapid.publish.alerts.trial import try_receiver
-from rapid.publish.consdb import ConsDBClient
-from rapid.publish.consdb_queries import ConsDBQueries
-from rapid.publish.exposure_log import ExposureLog
 from rapid.publish.messages import OutboxMessage
 from rapid.publish.metric_stores.destination import MetricDestination
 from rapid.publish.metric_stores.influx import InfluxConfig, InfluxSink
-from rapid.publish.metric_stores.sasquatch import SasquatchConfig, SasquatchSink
-from rapid.publish.rubintv.bucket import list_objects
+from rapid.rubin.active_optics.destination import ActiveOpticsDestination
+from rapid.rubin.butler.repository import RepositorySettings, open_reader, open_repository
+from rapid.rubin.consdb.client import ConsDBClient
+from rapid.rubin.consdb.queries import ConsDBQueries
+from rapid.rubin.exposure_log.messages import ExposureLog
+from rapid.rubin.rubintv.bucket import list_objects
+from rapid.rubin.sasquatch.sink import SasquatchConfig, SasquatchSink
 from rapid.stores.products import s3
 from rapid.stores.products.store import open_products
 from rapid.stores.results.connection_timeouts import LIBPQ_TIMEOUTS

@@ -8,14 +8,14 @@ from typing import Any
 
 from rapid.definitions.camera.store import load_camera
 from rapid.ingest import store
-from rapid.ingest.butler_writer import ButlerWriter
-from rapid.ingest.decide import RetryPolicy
 from rapid.ingest.models import IngestedMessage
-from rapid.ingest.role import IngestBatchSettings, Ingester
 from rapid.job_queue.client import AsyncJobQueue
 from rapid.outside.arrival.decide import SettleTimes
 from rapid.outside.arrival.directory import DirectorySource
-from rapid.outside.butler.repository import RepositorySettings, open_repository
+from rapid.rubin.butler.repository import RepositorySettings, open_repository
+from rapid.rubin.ingest.butler_writer import ButlerWriter
+from rapid.rubin.ingest.decide import RetryPolicy
+from rapid.rubin.ingest.role import IngestBatchSettings, Ingester
 from tests.support.raws import make_raw, raw_name
 from tests.support.waiting import TIMEOUT_S, async_wait_until
 

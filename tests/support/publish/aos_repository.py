@@ -15,15 +15,15 @@ from numpy.typing import ArrayLike
 
 from payloads.focus.joint_documents import REPORT_PRODUCT, JointReport
 from rapid.definitions.camera.store import load_camera
-from rapid.outside.butler.repository import day_span
-from rapid.outside.butler.storage import FORMATTERS
-from rapid.outside.butler.zernike_tables import (
+from rapid.publish.messages import OutboxMessage
+from rapid.rubin.active_optics.destination import ActiveOpticsDestination
+from rapid.rubin.active_optics.zernike_tables import (
     CONTROLLED_NOLL_INDICES,
     PAIRED_STAMPS_DATASET_TYPES,
     make_placeholder_table,
 )
-from rapid.publish.active_optics import ActiveOpticsDestination
-from rapid.publish.messages import OutboxMessage
+from rapid.rubin.butler.repository import day_span
+from rapid.rubin.butler.storage import FORMATTERS
 from rapid.stores.products.directory import DirectoryStore
 from rapid.stores.results.models import DetectorStatus, ExposureSummary
 from tests.support.records import make_summary

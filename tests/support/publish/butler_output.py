@@ -8,9 +8,9 @@ from astropy.io import fits
 
 from rapid.definitions.camera.store import load_camera
 from rapid.errors import StoreError
-from rapid.outside.butler.repository import RepositorySettings, open_repository
-from rapid.publish.butler import ButlerDestination
 from rapid.publish.delivery import Delivery
+from rapid.rubin.butler.destination import ButlerDestination
+from rapid.rubin.butler.repository import RepositorySettings, open_repository
 from rapid.stores.calibs.store import CalibStore
 from rapid.stores.products.naming import detector_key, summary_key
 from tests.support.deliver import deliver

@@ -17,8 +17,8 @@ from typing import Any
 
 import psycopg
 
+from rapid.definitions.consdb_columns import ccd_id
 from rapid.job_queue.valkey import free_port
-from rapid.publish.consdb_rows import ccd_id
 from tests.support.postgres import serve_postgres
 from tests.support.waiting import TIMEOUT_S
 

@@ -80,7 +80,7 @@ def night_plan() -> NightPlan:
 
 def write_lsstcam_channels(folder: Path) -> Path:
     """Write a table of channels that publishes the small camera as LSSTCam."""
-    text = (resources.files("rapid.publish") / "data" / "rubintv.yaml").read_text(encoding="utf-8")
+    text = (resources.files("rapid.rubin.rubintv") / "channels.yaml").read_text(encoding="utf-8")
     document = yaml.safe_load(text)
     document["cameras"] = {CAMERA: document["cameras"]["LSSTCam"]}
     path = folder / "channels.yaml"

@@ -4,6 +4,7 @@ import asyncio
 import json
 from collections.abc import AsyncIterator, Callable, Iterator
 from contextlib import asynccontextmanager
+from dataclasses import dataclass
 
 import pytest
 import redis
@@ -14,11 +15,14 @@ from rapid.job_queue.client import AsyncJobQueue, JobQueue
 from rapid.job_queue.models import BatchKey, EventKind
 from rapid.job_queue.valkey import EmbeddedValkey
 from rapid.publish.outbox import Outbox
+from rapid.publish.report import PublishReport
 from rapid.publish.role import Publisher
-from rapid.publish.rubintv.channels import load_catalogue
-from rapid.publish.rubintv.publisher import BucketDestination, RubinTVPublisher
-from rapid.stores.products.store import open_products
+from rapid.rubin.rubintv.channels import load_catalogue
+from rapid.rubin.rubintv.mirror import RubinTVMirror
+from rapid.rubin.rubintv.publisher import BucketDestination, RubinTVPublisher
+from rapid.stores.products.store import ProductsStore, open_products
 from rapid.stores.results.store import ResultsStore
+from rapid.system.adapters import PublishContext
 from tests.support.records import make_summary
 from tests.support.waiting import TIMEOUT_S
 
@@ -67,13 +71,16 @@ class WatchedBucket(BucketDestination):
             await self.came.wait_for(is_so)
 
 
+@dataclass
 class PublishHarness:
     """A running publish role with its bucket and outbox."""
 
-    def __init__(
-        self, publisher: Publisher, rubintv: RubinTVPublisher, outbox: Outbox, place: WatchedBucket, bucket
-    ) -> None:
-        self.publisher, self.rubintv, self.outbox, self.place, self.bucket = publisher, rubintv, outbox, place, bucket
+    mirror: RubinTVMirror
+    report: PublishReport
+    rubintv: RubinTVPublisher
+    outbox: Outbox
+    place: WatchedBucket
+    bucket: ProductsStore
 
     def table(self) -> dict:
         try:
@@ -93,15 +100,19 @@ async def running(url: str, target: str, results: ResultsStore, products, **more
     outbox = Outbox(place, pause_s=0.02, pause_max_s=0.1)
     rubintv = RubinTVPublisher(load_catalogue("LSSTCam"), camera, results, products, bucket, outbox)
     async with AsyncJobQueue(url, "LSSTCam", outage_s=TIMEOUT_S) as job_queue:
-        publisher = Publisher(
-            "publish.test", job_queue, results, camera="LSSTCam", rubintv=rubintv, outbox=outbox,
+        report = PublishReport()
+        role_options = {name: more.pop(name) for name in ("lead", "drain_s", "sinks") if name in more}
+        mirror = RubinTVMirror(
+            rubintv, outbox, PublishContext(camera, results, job_queue, lambda: True, report),
             **{"report_s": 0.0, "cluster_s": 0.05, "today": lambda: DAY} | more,
         )  # fmt: skip
+        role_options["sinks"] = [mirror, *role_options.get("sinks", ())]
+        publisher = Publisher("publish.test", job_queue, camera="LSSTCam", report=report, **role_options)
         stop = asyncio.Event()
         task = asyncio.create_task(publisher.run(stop))
         try:
             await asyncio.wait_for(publisher.ready.wait(), TIMEOUT_S)
-            yield PublishHarness(publisher, rubintv, outbox, place, bucket)
+            yield PublishHarness(mirror, report, rubintv, outbox, place, bucket)
         finally:
             stop.set()
             await asyncio.wait_for(task, TIMEOUT_S)

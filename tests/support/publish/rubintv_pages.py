@@ -8,7 +8,7 @@ from pathlib import Path
 import boto3
 from playwright.sync_api import Page, expect
 
-from rapid.publish.rubintv.keys import format_day_obs
+from rapid.rubin.rubintv.keys import format_day_obs
 from tests.support.browser import open_browser
 from tests.support.publish.real_rubintv import BUCKET, LOCATION, RealRubinTV, today
 from tests.support.s3 import CREDENTIALS

@@ -54,7 +54,9 @@ def play(situation: str, folder, monkeypatch) -> Iterator[Fleet]:
             fleet.environment["RAPID_RESULTS_URL"] = url
         if verb == "ConsDB":
             consdb = stack.enter_context(serve_consdb())
-            channels = (ROOT / "rapid/publish/data/rubintv.yaml").read_text().replace("\n  LSSTCam:", f"\n  {CAMERA}:")
+            channels = (
+                (ROOT / "rapid/rubin/rubintv/channels.yaml").read_text().replace("\n  LSSTCam:", f"\n  {CAMERA}:")
+            )
             fleet.environment["RAPID_PUBLISH_CHANNELS"] = fleet.write("channels.yaml", channels)
             fleet.environment["RAPID_PUBLISH_CONSDB"] = consdb.url
         if situation == "payload long":  # That is its usual duration.

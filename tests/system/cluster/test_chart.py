@@ -28,13 +28,14 @@ from rapid.client import RapidClient
 from rapid.config import read_table, unknown_variables
 from rapid.definitions.camera.models import DetectorPurpose
 from rapid.definitions.camera.store import load_camera
-from rapid.definitions.duties import READ_ONLY_BUTLER_VARIABLE, Duty
+from rapid.definitions.duties import READ_ONLY_BUTLER_VARIABLE
 from rapid.definitions.patterns.worker_pinning import pinned_detectors
 from rapid.definitions.pipeline.store import PACKAGED, load_pipeline_registry
 from rapid.job_queue.valkey import free_port
 from rapid.outside.kafka.models import parse_kafka
 from rapid.outside.kafka.subscription import Subscription
 from rapid.outside.telemetry.models import TelemetryConfig
+from rapid.system.adapters.registry import list_duties
 from rapid.system.cluster.elastic import ScalingPolicy
 from rapid.system.elastic import read_policies
 from rapid.system.settings import RoleSettings, make_settings
@@ -221,7 +222,7 @@ def test_the_settings_and_pools_of_plugins_are_accepted():
 
 def test_the_schema_has_our_duties_and_keys():
     schema = json.loads((CHART / "values.schema.json").read_text())
-    assert schema["properties"]["duties"]["items"]["enum"] == list(Duty)
+    assert set(schema["properties"]["duties"]["items"]["enum"]) == set(list_duties())
     policy, telemetry = schema["properties"]["scalingPolicies"]["items"], schema["properties"]["telemetry"]
     assert set(policy["propertyNames"]["enum"]) == set(ScalingPolicy.model_fields)
     assert set(telemetry["propertyNames"]["enum"]) == set(TelemetryConfig.model_fields) - {"password"}
@@ -560,7 +561,7 @@ def test_latiss_begins_in_shadow_mode_with_its_own_kafka_user(read_settings):
     objects = render_chart(*LATISS)
     head = read_settings(objects, "rapid-head")
     assert (head.camera, head.import_calibs) == ("LATISS", "LATISS")
-    assert not any(map(head.has_duty, Duty))
+    assert not any(map(head.has_duty, list_duties()))
 
     kafka, (user,) = parse_kafka(head.kafka), find(objects, "KafkaUser", "rapid-latiss")
     readable = {rule["resource"]["name"] for rule in user["spec"]["authorization"]["acls"]}

@@ -13,7 +13,7 @@ from rapid.system.camera import load_and_register_camera
 from rapid.system.cluster.monitoring import ALERTS, PANELS, alert_rules, dashboard
 from rapid.system.cluster.upgrade import FORMATS
 from rapid.system.elastic import default_policies
-from rapid.system.settings import RoleSettings
+from rapid.system.role_settings import get_settings_class
 from replay.simulated.cluster_plan import ROLES
 from tests.cluster.manifests import K8S, OVERLAYS, list_pods, needs_kubectl, render
 from tests.cluster.site import CAMERA, FILES, write_overlay
@@ -195,7 +195,7 @@ def test_the_objects_that_pods_refer_to_exist(objects):
 
 
 def test_every_setting_exists(objects):
-    valid = {f"RAPID_{name.upper()}" for name in RoleSettings.model_fields}
+    valid = {f"RAPID_{name.upper()}" for name in get_settings_class().model_fields}
     valid |= {f"{name}_FILE" for name in valid} | {"RAPID_CAMERA_PATH", "RAPID_PIPELINE_PATH", "RAPID_NAMESPACE"}
     for item in objects:
         if item["kind"] == "ConfigMap":

@@ -23,7 +23,7 @@ from rapid.definitions.pipeline.store import PACKAGED, load_pipeline_registry
 from rapid.display.settings import DisplaySettings
 from rapid.errors import RapidError
 from rapid.ingest.files import load_rules
-from rapid.publish.rubintv.channels import load_catalogue
+from rapid.rubin.rubintv.channels import load_catalogue
 from rapid.system.settings import RoleSettings
 from replay.checking.tolerances import load_tolerances
 from replay.playing.fault_files import load_faults
@@ -47,7 +47,7 @@ OTHER_PARSERS = {"json": json.loads, "toml": tomllib.loads}
 
 def _read_part_of_channels(path: Path) -> None:
     """Read channels and columns as parts of the packaged table."""
-    table = parse_yaml((resources.files("rapid.publish") / "data" / "rubintv.yaml").read_text())
+    table = parse_yaml((resources.files("rapid.rubin.rubintv") / "channels.yaml").read_text())
     part = parse_yaml(path.read_text())
     table["cameras"]["LSSTCam"]["cameras"][0]["channels"] = part["channels"]
     path.with_suffix(".whole").write_text(yaml.safe_dump({**table, "columns": table["columns"] | part["columns"]}))

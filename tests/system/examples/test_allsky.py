@@ -10,8 +10,8 @@ from PIL import Image
 
 from rapid.job_queue.client import JobQueue
 from rapid.job_queue.models import EventKind
-from rapid.publish.rubintv.channels import load_catalogue
-from rapid.publish.rubintv.decide import find_product
+from rapid.rubin.rubintv.channels import load_catalogue
+from rapid.rubin.rubintv.decide import find_product
 from rapid.stores.results.store import open_results
 from tests.support.examples.skies import make_sky, make_small
 from tests.support.fork_server import RAPID, ForkedProcess, run_rapid

@@ -16,9 +16,9 @@ from rapid.client.frames import process
 from rapid.definitions import metrics
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.pipeline import store as pipeline_store
-from rapid.publish.rubintv.channels import load_catalogue
 from rapid.reports.page import IllustratedReport, render_reports
 from rapid.reports.report import night_report
+from rapid.rubin.rubintv.channels import load_catalogue
 from rapid.stores.products.store import open_products
 from rapid.stores.results.store import open_results, open_results_in
 from replay.playing.recorded_site import serve_folder

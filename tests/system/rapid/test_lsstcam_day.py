@@ -8,7 +8,7 @@ import pytest
 import yaml
 
 from rapid.definitions.camera.store import load_camera
-from rapid.outside.butler.calib_import import CalibFollower
+from rapid.rubin.butler.calib_import import CalibFollower
 from rapid.stores.alerts.store import AlertStore
 from rapid.stores.calibs.store import CalibStore
 from rapid.stores.results.store import open_results

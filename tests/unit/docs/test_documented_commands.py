@@ -11,7 +11,7 @@ import typer
 
 from rapid.cli import app
 from rapid.display.settings import DisplaySettings
-from rapid.system.settings import RoleSettings
+from rapid.system.role_settings import get_settings_class
 from tests.support.paths import ROOT
 
 PAGES = [ROOT / "README.md", *sorted((ROOT / "docs").rglob("*.md"))]
@@ -88,7 +88,9 @@ def test_the_pages_are_read_as_a_person_reads_them(root: Any) -> None:
 
 
 def test_the_settings_that_pages_name_exist() -> None:
-    known = {f"RAPID_{name.upper()}" for model in (RoleSettings, DisplaySettings) for name in model.model_fields}
+    known = {
+        f"RAPID_{name.upper()}" for model in (get_settings_class(), DisplaySettings) for name in model.model_fields
+    }
     for source in (
         *(path for folder in ("rapid", "payloads", "replay") for path in (ROOT / folder).rglob("*.py")),
         *(ROOT / "tests/support").glob("*.py"),

@@ -9,8 +9,8 @@ from astropy.table import Table
 from payloads.focus.joint_documents import DETECTORS_PRODUCT
 from payloads.lsst_pipeline.zernikes import add_wavefront
 from rapid.definitions.camera.store import load_camera
-from rapid.gather.visit_process import VisitResults
-from rapid.publish.consdb_conventions import zernikes_from_table
+from rapid.rubin.consdb.conventions import zernikes_from_table
+from rapid.rubin.visit_pipeline.process import VisitResults
 
 
 def test_used_pairs_are_averaged_by_detector_and_each_corner_has_the_same_weight():

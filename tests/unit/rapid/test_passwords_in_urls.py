@@ -5,7 +5,7 @@ import pytest
 from rapid.errors import ConfigurationError
 from rapid.job_queue.address import parse_redis_url
 from rapid.outside.arrival.source import open_source
-from rapid.publish.consdb import ConsDBClient
+from rapid.rubin.consdb.client import ConsDBClient
 from rapid.stores.products.store import open_products
 from rapid.stores.results.store import open_results
 

@@ -10,18 +10,19 @@ from astropy.table import Table
 from payloads.focal_plane.visit_summary import make_visit_summary
 from rapid.client.tables import make_table
 from rapid.definitions.camera.store import load_camera
+from rapid.definitions.consdb_columns import load_columns
 from rapid.display.live.camera_view import camera_view
 from rapid.display.settings import DisplaySettings
 from rapid.gather.plot_messages import PlotTask
 from rapid.gather.plot_process import PlotMaker
-from rapid.publish.consdb_rows import detector_values, load_columns
 from rapid.publish.metric_stores.documents import make_documents
-from rapid.publish.rubintv.channels import load_catalogue
-from rapid.publish.rubintv.decide import make_row
-from rapid.publish.rubintv.night_report import draw_figure, list_figures, report_texts
 from rapid.reports.page import IllustratedReport, render_reports
 from rapid.reports.report import night_report
 from rapid.reports.rollup import roll_up
+from rapid.rubin.consdb.rows import detector_values
+from rapid.rubin.rubintv.channels import load_catalogue
+from rapid.rubin.rubintv.decide import make_row
+from rapid.rubin.rubintv.night_report import draw_figure, list_figures, report_texts
 from rapid.stores.nightlog.night import Night
 from rapid.stores.products.store import open_products
 from rapid.stores.results.store import open_results

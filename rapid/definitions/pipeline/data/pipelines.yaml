@@ -147,4 +147,3 @@ gather:
   - {step: focus_sweep, after_verdict: false}
   - {step: guiders, after_verdict: false}
   - {step: verification, after_verdict: false}
-  - {step: visit_pipeline, after_verdict: false}

@@ -21,7 +21,7 @@ from payloads.mask import MASK_PLANES
 from rapid.definitions.duties import READ_ONLY_BUTLER_VARIABLE
 from rapid.definitions.pipeline.models import Pipeline, Step
 from rapid.errors import PayloadError, PayloadRetryError
-from rapid.gather.visit_pipeline import VisitPipelineStep
+from rapid.rubin.visit_pipeline.step import VisitPipelineStep
 from tests.support.lsst_pipeline.butler_pipeline import make_repository, payload, put_inputs
 from tests.support.lsst_pipeline.butler_pipeline import postgres_url as postgres_url
 from tests.support.lsst_pipeline.lsst_pipeline import PIPELINE, SKY, make_frame
@@ -212,7 +212,7 @@ async def test_the_gather_runs_the_pipeline_of_the_whole_exposure_and_outlives_i
         own["visit_overrides"] = {"compare": {"n_min": n_min, "n_bytes": n_bytes}}
         step = Step(payload="butler_pipeline", config=config | own)
         summit = Pipeline(name="summit", version="1", description="", steps=(step,), time_limit_s=time_limit_s)
-        monkeypatch.setattr("rapid.gather.visit_pipeline.default_pipeline_registry", lambda: {"summit": summit})
+        monkeypatch.setattr("rapid.rubin.visit_pipeline.step.default_pipeline_registry", lambda: {"summit": summit})
         summary = make_summary(seq_num, pipeline="summit", metrics={}, n_finished=1)
         await asyncio.to_thread(visits, summary, None, None)
         return summary.metrics

@@ -11,10 +11,10 @@ from payloads.lsst_pipeline.butler_payload import ButlerPipeline, ButlerPipeline
 from rapid.coordination.inputs.differences import gets_late_calibs
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.duties import READ_ONLY_BUTLER_VARIABLE
-from rapid.gather.visit_pipeline import VisitPipelineStep
 from rapid.job_queue.models import BatchKey
 from rapid.judging.verdicts import judge_summary
-from rapid.outside.butler.output import list_output_datasets
+from rapid.rubin.butler.output import list_output_datasets
+from rapid.rubin.visit_pipeline.step import VisitPipelineStep
 from rapid.stores.products.naming import detector_key
 from rapid.stores.products.store import open_products
 from rapid.stores.results.store import open_results

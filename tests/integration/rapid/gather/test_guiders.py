@@ -10,8 +10,8 @@ from rapid.definitions.pipeline.store import load_pipeline
 from rapid.gather.guiders import add_guider_metrics
 from rapid.gather.plot_messages import PlotTask
 from rapid.gather.plot_process import PlotMaker
-from rapid.publish.rubintv.channels import load_catalogue
-from rapid.publish.rubintv.decide import find_product, make_row
+from rapid.rubin.rubintv.channels import load_catalogue
+from rapid.rubin.rubintv.decide import find_product, make_row
 from rapid.stores.products.naming import detector_key
 from rapid.stores.products.store import open_products
 from rapid.stores.results.models import DetectorState, DetectorStatus

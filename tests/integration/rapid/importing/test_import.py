@@ -13,8 +13,9 @@ from typer.testing import CliRunner
 
 from rapid.cli import app
 from rapid.errors import ConfigurationError
+from rapid.rubin.consdb import tables as service
 from rapid.stores.results.store import open_results
-from rapid.system.importing import service, visits
+from rapid.system.importing import visits
 from rapid.system.importing.rejected import read_rejected
 from rapid.system.running_system import recall_camera
 from tests.support.alerts.services import serve_web

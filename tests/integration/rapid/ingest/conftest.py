@@ -9,7 +9,7 @@ import pytest
 
 from rapid.job_queue.client import AsyncJobQueue
 from rapid.job_queue.valkey import EmbeddedValkey
-from rapid.outside.butler.repository import RepositorySettings, open_repository
+from rapid.rubin.butler.repository import RepositorySettings, open_repository
 from tests.support.ingest.repository import (
     CAMERA,
     IngestHarness,

@@ -7,8 +7,8 @@ from lsst.daf.butler import Butler
 
 from rapid.errors import StoreError
 from rapid.ingest import store
-from rapid.ingest.decide import RetryPolicy
 from rapid.ingest.wait import wait_for_ingested
+from rapid.rubin.ingest.decide import RetryPolicy
 from tests.support.ingest.repository import (
     CAMERA,
     QUICK_RETRIES,
@@ -134,7 +134,7 @@ async def test_bad_files_fail_with_their_reason_and_do_not_stop_others(stage) ->
 
 async def test_an_exposure_the_repository_refuses_fails_and_does_not_stop_others(stage) -> None:
     """Another exposure already has this one's ``obs_id``, and the Butler does not accept two ids for it."""
-    from rapid.outside.butler.repository import RepositorySettings, open_repository
+    from rapid.rubin.butler.repository import RepositorySettings, open_repository
 
     repository = open_repository(RepositorySettings(str(stage.repo)), CAMERA)
     registry = repository.butler.registry
@@ -176,8 +176,8 @@ async def test_an_outage_of_the_repository_uses_up_no_attempts(stage) -> None:
 
     def ingest_if_there(items):
         if is_down.is_set():
-            from rapid.ingest.butler_writer import IngestOutcome
-            from rapid.ingest.decide import IngestFailureKind
+            from rapid.rubin.ingest.butler_writer import IngestOutcome
+            from rapid.rubin.ingest.decide import IngestFailureKind
 
             n_refused.release()
             return [

@@ -9,7 +9,7 @@ from lsst.daf.butler import Butler
 
 from rapid.errors import ConfigurationError
 from rapid.ingest.files import find_rule, load_rules
-from rapid.ingest.other_files import NonRawFileSource
+from rapid.rubin.ingest.other_files import NonRawFileSource
 from tests.support.ingest.repository import make_writer
 from tests.support.waiting import TIMEOUT_S
 

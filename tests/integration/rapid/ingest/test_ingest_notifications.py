@@ -10,16 +10,16 @@ import redis
 
 from rapid.errors import ConfigurationError
 from rapid.ingest import store
-from rapid.ingest.already_ingested import IngestedFiles
-from rapid.ingest.decide import IngestFailureKind, RetryPolicy, RetryStep, decide_retry
-from rapid.ingest.http import NotificationEndpoint, NotificationSettings, ingest_router
 from rapid.ingest.models import IngestStatus
 from rapid.job_queue.client import AsyncJobQueue
 from rapid.outside.arrival.bucket import BucketSource
-from rapid.outside.butler.uris import ENDPOINT_VARIABLE, from_butler, set_butler_s3_endpoint, to_butler
+from rapid.rubin.butler.uris import ENDPOINT_VARIABLE, from_butler, set_butler_s3_endpoint, to_butler
+from rapid.rubin.ingest.already_ingested import IngestedFiles
+from rapid.rubin.ingest.decide import IngestFailureKind, RetryPolicy, RetryStep, decide_retry
+from rapid.rubin.ingest.http import NotificationEndpoint, NotificationSettings, ingest_router
+from rapid.rubin.ingest.run import check_ingest
 from rapid.stores.products.s3 import parse_store_url
-from rapid.system.ingest import check_ingest
-from rapid.system.role_settings import RoleSettings
+from rapid.system.role_settings import get_settings_class
 from tests.support.ingest.repository import CAMERA, RUN, SCIENCE_DETECTOR_NAMES, exposure_id, raws_in, write_raw
 from tests.support.raws import make_raw, raw_name
 from tests.support.s3 import serve_s3
@@ -145,10 +145,12 @@ async def test_without_a_secret_no_notification_is_taken_by_default(stage, s3, b
 
 def test_buckets_whose_notifications_would_all_be_refused_end_the_role() -> None:
     with pytest.raises(ConfigurationError, match="RAPID_INGEST_SECRET"):
-        check_ingest(RoleSettings(ingest_buckets="raws", ingest_secret=""))
-    check_ingest(RoleSettings(ingest_buckets="raws", ingest_secret="agreed"))
-    check_ingest(RoleSettings(ingest_buckets="raws", ingest_without_secret=True))
-    check_ingest(RoleSettings(ingest_buckets="raws", kafka={"servers": "broker:9092", "notifications": ["raws"]}))
+        check_ingest(get_settings_class()(ingest_buckets="raws", ingest_secret=""))
+    check_ingest(get_settings_class()(ingest_buckets="raws", ingest_secret="agreed"))
+    check_ingest(get_settings_class()(ingest_buckets="raws", ingest_without_secret=True))
+    check_ingest(
+        get_settings_class()(ingest_buckets="raws", kafka={"servers": "broker:9092", "notifications": ["raws"]})
+    )
 
 
 async def test_a_wrong_secret_is_refused_and_the_right_one_is_not(stage, s3, bucket) -> None:

@@ -8,8 +8,8 @@ import psycopg
 import pytest
 
 from rapid.errors import ConfigurationError
-from rapid.ingest.butler_writer import ButlerWriter
-from rapid.outside.butler.repository import RepositorySettings, open_repository
+from rapid.rubin.butler.repository import RepositorySettings, open_repository
+from rapid.rubin.ingest.butler_writer import ButlerWriter
 from tests.support.ingest.repository import CAMERA, RUN, SCIENCE_DETECTOR_NAMES, raws_in, write_raw
 from tests.support.postgres import serve_postgres
 

@@ -6,11 +6,12 @@ from datetime import timedelta
 import pytest
 
 from rapid.definitions.camera.store import load_camera
-from rapid.ingest import already_ingested, store
-from rapid.ingest.already_ingested import IngestedFiles
+from rapid.ingest import store
 from rapid.outside.arrival.decide import SettleTimes
 from rapid.outside.arrival.directory import DirectorySource
 from rapid.outside.arrival.models import RawVersion
+from rapid.rubin.ingest import already_ingested
+from rapid.rubin.ingest.already_ingested import IngestedFiles
 from tests.support.ingest.repository import (
     CAMERA,
     RUN,

@@ -5,9 +5,9 @@ import asyncio
 import pytest
 
 from rapid.errors import StoreError
-from rapid.ingest import butler_source
-from rapid.ingest.butler_source import ButlerSource
 from rapid.outside.arrival.models import RawArrived
+from rapid.rubin.butler import source as butler_source
+from rapid.rubin.butler.source import ButlerSource
 from tests.support.ingest.repository import CAMERA, RUN, SCIENCE_DETECTOR_NAMES, exposure_id, write_raw
 from tests.support.waiting import TIMEOUT_S
 

@@ -14,11 +14,11 @@ from payloads.lsst_pipeline.output_run import Dataset, OutputRun, make_run_name
 from rapid.cli import app
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.duties import READ_ONLY_BUTLER_VARIABLE
-from rapid.outside.butler import expiry
-from rapid.outside.butler.output import make_collection_name
-from rapid.publish.butler_expiry import ButlerExpiry
+from rapid.rubin.butler import expiry
+from rapid.rubin.butler.idle_expiry import ButlerExpiry
+from rapid.rubin.butler.output import make_collection_name
 from rapid.stores.results.store import open_results
-from rapid.system.retention import make_cleanup, survey_butler_outputs
+from rapid.system.retention import make_cleanup, survey_other_systems
 from rapid.system.settings import make_settings
 from tests.support.publish.aos_repository import CHAIN, AosRepository
 from tests.support.records import make_summary
@@ -77,7 +77,7 @@ class Site:
         """Run the publisher's cleanup after it has been up for a month; return all files that are gone."""
         chosen = self.make_settings(**settings)
         cleanup = make_cleanup(chosen, CAMERA, self.results)
-        survey = partial(survey_butler_outputs, chosen, cleanup, self.results)
+        survey = partial(survey_other_systems, chosen, cleanup, self.results)
         role = ButlerExpiry(cleanup, self.results, survey, may_delete=lambda: True)
         role.run_once(NOW, elapsed=timedelta(0))
         role.run_once(now, elapsed=min(now - NOW, timedelta(days=30)))

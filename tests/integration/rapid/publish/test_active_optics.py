@@ -9,10 +9,10 @@ from astropy.io import fits
 from lsst.daf.butler import Butler
 
 from payloads.focus.joint_documents import PARTNER_METRIC
-from rapid.outside.butler.zernike_tables import ZernikeTables, make_placeholder_table
-from rapid.publish.active_optics import find_ended_corners
 from rapid.publish.delivery import Delivery
 from rapid.publish.messages import DeferredError
+from rapid.rubin.active_optics.destination import find_ended_corners
+from rapid.rubin.active_optics.zernike_tables import ZernikeTables, make_placeholder_table
 from tests.support.deliver import deliver
 from tests.support.publish.active_optics import CORNERS, SUMMIT_TERMS, VISIT, make_report, read_um
 from tests.support.publish.aos_repository import CHAIN, AosRepository, corner_states

@@ -12,8 +12,8 @@ from rapid.errors import ConfigurationError
 from rapid.job_queue.valkey import EmbeddedValkey, free_port
 from rapid.publish.messages import OutboxMessage
 from rapid.publish.outbox import Outbox
-from rapid.publish.rubintv.bucket_copy import BucketCopy
-from rapid.publish.rubintv.publisher import BucketDestination
+from rapid.rubin.rubintv.bucket_copy import BucketCopy
+from rapid.rubin.rubintv.publisher import BucketDestination
 from rapid.stores.products.store import open_products
 from rapid.system.publish import publish_nights, run_publish
 from rapid.system.settings import make_settings

@@ -13,7 +13,7 @@ from lsst.daf.butler import Butler, CollectionType
 from payloads.keep.calibrated import write_calibrated
 from payloads.mask import SAT
 from rapid.errors import ConfigurationError
-from rapid.outside.butler.output import ResultDatasets
+from rapid.rubin.butler.output import ResultDatasets
 from rapid.stores.calibs.store import VerificationOutcome
 from rapid.stores.results.models import CalibState
 from tests.support.deliver import delivering, until_delivered
@@ -300,7 +300,7 @@ async def test_a_calib_that_was_never_certified_is_not_published(night) -> None:
 
 
 def test_without_the_extra_the_error_says_what_to_install(monkeypatch) -> None:
-    from rapid.outside.butler.lazy_import import daf_butler
+    from rapid.rubin.butler.lazy_import import daf_butler
 
     def without(name, *arguments, _import=builtins.__import__, **more):
         if name.startswith("lsst"):

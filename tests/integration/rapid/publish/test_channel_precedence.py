@@ -7,8 +7,8 @@ import pytest
 
 from rapid.definitions.camera.store import load_camera
 from rapid.publish.outbox import Outbox
-from rapid.publish.rubintv.channels import load_catalogue
-from rapid.publish.rubintv.publisher import BucketDestination, RubinTVPublisher
+from rapid.rubin.rubintv.channels import load_catalogue
+from rapid.rubin.rubintv.publisher import BucketDestination, RubinTVPublisher
 from rapid.stores.products.store import open_products
 from rapid.stores.results.models import DetectorState, DetectorStatus
 from tests.support.records import make_summary

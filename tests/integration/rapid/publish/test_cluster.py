@@ -15,7 +15,7 @@ from rapid.job_queue.models import (
     WorkerMode,
     WorkerState,
 )
-from rapid.publish.rubintv.cluster_status import MAX_STREAM_LENGTH, ClusterSnapshot, decide_streams, put_streams
+from rapid.rubin.rubintv.cluster_status import MAX_STREAM_LENGTH, ClusterSnapshot, decide_streams, put_streams
 from rapid.stores.results.models import DetectorState, DetectorStatus
 
 LSSTCAM = load_camera("LSSTCam")

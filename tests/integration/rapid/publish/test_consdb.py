@@ -11,9 +11,9 @@ from structlog.testing import capture_logs
 
 from payloads.verdict.verdict import Judgement, Verdict
 from rapid.errors import ConfigurationError
-from rapid.publish.consdb import ConsDBClient
-from rapid.publish.consdb_conventions import EFFECTIVE_TIME
 from rapid.publish.delivery import Delivery
+from rapid.rubin.consdb.client import ConsDBClient
+from rapid.rubin.consdb.conventions import EFFECTIVE_TIME
 from rapid.stores.results.models import DetectorState, DetectorStatus
 from rapid.stores.results.store import ResultsStore
 from tests.support.deliver import delivering, until_delivered

@@ -13,9 +13,9 @@ from typer.testing import CliRunner
 
 from payloads.focus.joint_documents import DETECTORS_PRODUCT
 from rapid.cli import app
-from rapid.cli.sinks.compare import watch
 from rapid.errors import StoreError
-from rapid.publish.consdb_comparison import ConsDBReader, compare_night
+from rapid.rubin.consdb.command import watch
+from rapid.rubin.consdb.comparison import ConsDBReader, compare_night
 from tests.support.alerts.services import serve_web
 from tests.support.records import make_result, make_summary
 
@@ -97,8 +97,8 @@ def test_only_rows_that_are_seen_to_appear_get_a_time(monkeypatch):
             raise answer
         return answer
 
-    monkeypatch.setattr("rapid.cli.sinks.compare.WATCH_INTERVAL_S", 0.0)
-    monkeypatch.setattr("rapid.cli.sinks.compare.time", SimpleNamespace(monotonic=lambda: 0.0 if answers else 9.0))
+    monkeypatch.setattr("rapid.rubin.consdb.command.WATCH_INTERVAL_S", 0.0)
+    monkeypatch.setattr("rapid.rubin.consdb.command.time", SimpleNamespace(monotonic=lambda: 0.0 if answers else 9.0))
     assert watch(SimpleNamespace(list_summarised=list_summarised), NIGHT, duration_s=1.0).keys() == {2, 4}
 
 

@@ -6,8 +6,8 @@ from itertools import permutations
 
 import pytest
 
-from rapid.publish.consdb import ConsDBClient
 from rapid.publish.messages import OutboxMessage
+from rapid.rubin.consdb.client import ConsDBClient
 from tests.support.publish.consdb_server import TABLES, serve_consdb
 from tests.support.records import make_result, make_summary
 

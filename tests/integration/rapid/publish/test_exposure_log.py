@@ -8,8 +8,8 @@ import pytest
 from rapid.base.runtime.tasks import background_tasks
 from rapid.definitions.exposure.translate import translate
 from rapid.errors import StoreError
-from rapid.publish.exposure_log import ExposureLog
-from rapid.publish.rubintv.decide import make_row
+from rapid.rubin.exposure_log.messages import ExposureLog
+from rapid.rubin.rubintv.decide import make_row
 from tests.support.alerts.services import serve_web
 from tests.support.definitions.raw_headers import lsstcam_header
 from tests.support.publish.rows import LSSTCAM, MAIN

@@ -6,7 +6,7 @@ import pytest
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
-from rapid.publish.rubintv.keys import (
+from rapid.rubin.rubintv.keys import (
     WHOLE_NIGHT_SEQ,
     format_day_obs,
     image_key,

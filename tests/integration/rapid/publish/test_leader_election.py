@@ -159,7 +159,7 @@ def test_a_late_write_of_the_former_leader_is_corrected_by_a_second_comparison(
             right = stage.bucket.get(key)
             assert await stage.outbox.drain(TIMEOUT_S)
             stage.bucket.put(key, b"of an older version", content_type="image/jpeg")
-            await stage.publisher.read_night(DAY)
+            await stage.mirror.read_night(DAY)
             assert await stage.outbox.drain(TIMEOUT_S)
             assert stage.bucket.get(key) == right
 
@@ -169,7 +169,7 @@ def test_a_late_write_of_the_former_leader_is_corrected_by_a_second_comparison(
 def test_the_second_comparison_runs_once_the_former_leaders_last_put_must_have_ended(
     valkey, job_queue, results, products, tmp_path, monkeypatch
 ):
-    from rapid.publish.rubintv.publisher import RubinTVPublisher
+    from rapid.rubin.rubintv.publisher import RubinTVPublisher
 
     looks = threading.Semaphore(0)
     list_objects = RubinTVPublisher.list_objects
@@ -198,7 +198,7 @@ def test_redis_records_when_a_row_was_sent(valkey, job_queue, results, products,
             running(valkey.url, str(tmp_path / "bucket"), results, products) as stage,
         ):
             sent = asyncio.Event()
-            stage.rubintv.on_row = lambda row: (stage.publisher.record_row(row), sent.set())
+            stage.rubintv.on_row = lambda row: (stage.report.record_row(row), sent.set())
             store_summary(results, products, 1, gathered_at=datetime.now(UTC))
             publish_event(job_queue, 1)
             await asyncio.wait_for(sent.wait(), TIMEOUT_S)

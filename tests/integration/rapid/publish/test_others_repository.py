@@ -12,8 +12,8 @@ from lsst.daf.butler import Butler, Timespan
 from payloads.keep.calibrated import write_calibrated
 from rapid.definitions.camera.store import load_camera
 from rapid.errors import ConfigurationError
-from rapid.outside.butler.raws import RawDatasets
-from rapid.outside.butler.repository import RepositorySettings, open_repository
+from rapid.rubin.butler.raws import RawDatasets
+from rapid.rubin.butler.repository import RepositorySettings, open_repository
 from tests.support.deliver import delivering, until_delivered
 from tests.support.publish.butler_output import Night
 
@@ -41,7 +41,7 @@ print(json.dumps({
 OPEN_PROGRAM = """
 import sys
 from rapid.definitions.camera.store import load_camera
-from rapid.outside.butler.repository import RepositorySettings, open_repository
+from rapid.rubin.butler.repository import RepositorySettings, open_repository
 open_repository(RepositorySettings(sys.argv[1]), load_camera("LSSTCam")).close()
 """
 

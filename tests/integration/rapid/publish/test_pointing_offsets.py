@@ -13,9 +13,9 @@ from astropy.coordinates import SkyCoord
 
 from rapid.errors import StoreError
 from rapid.publish.messages import OutboxMessage
-from rapid.publish.pointing_offsets import PointingOffsetFiles
-from rapid.publish.rubintv.channels import load_catalogue
-from rapid.publish.rubintv.decide import make_row
+from rapid.rubin.pointing.offsets import PointingOffsetFiles
+from rapid.rubin.rubintv.channels import load_catalogue
+from rapid.rubin.rubintv.decide import make_row
 from rapid.stores.results.models import DetectorState, DetectorStatus
 from tests.support.head.real_ocps import load
 from tests.support.records import make_summary

@@ -9,10 +9,11 @@ import pytest
 from payloads.focus.joint_documents import DETECTORS_PRODUCT
 from payloads.lsst_pipeline.summary_stats import FIELDS_BY_METRIC
 from rapid.definitions.camera.store import load_camera
+from rapid.definitions.consdb_columns import RENAMED_COLUMNS
 from rapid.definitions.metrics import metric_catalogue
-from rapid.publish.consdb import ConsDBClient
-from rapid.publish.consdb_conventions import RENAMED_COLUMNS, TASK_STATISTICS_COLUMNS
 from rapid.publish.messages import DeferredError, OutboxMessage
+from rapid.rubin.consdb.client import ConsDBClient
+from rapid.rubin.consdb.conventions import TASK_STATISTICS_COLUMNS
 from rapid.stores.results.models import DetectorState, DetectorStatus
 from tests.support.publish.active_optics import make_report
 from tests.support.publish.real_consdb import RealConsDB, find_skip_reason, serve_real_consdb

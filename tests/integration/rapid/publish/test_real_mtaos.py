@@ -21,7 +21,7 @@ from payloads.focus.stamps import from_fits
 from payloads.focus.wavefront_payload import Wavefront, WavefrontConfig
 from rapid.definitions.camera.store import load_camera
 from rapid.job_queue.client import AsyncJobQueue
-from rapid.publish.active_optics_requests import RequestDeadlines
+from rapid.rubin.active_optics.requests import RequestDeadlines
 from tests.support.corner_frames import corner_frames
 from tests.support.publish.active_optics import CORNERS, SUMMIT_TERMS, make_report
 from tests.support.publish.aos_repository import AosRepository, corner_states

@@ -11,7 +11,8 @@ import subprocess
 import galsim
 import pytest
 
-from rapid.publish.consdb_rows import load_columns, make_tables
+from rapid.definitions.consdb_columns import load_columns
+from rapid.rubin.consdb.rows import make_tables
 from tests.support.quality.quality_images import make_field, make_sky
 from tests.support.quality.truth import compute_effective_area, run_quality
 from tests.support.records import make_result, make_summary

@@ -10,15 +10,15 @@ from pathlib import Path
 import httpx
 import pytest
 
-from rapid.publish.rubintv.channels import load_catalogue
-from rapid.publish.rubintv.keys import (
+from rapid.rubin.rubintv.channels import load_catalogue
+from rapid.rubin.rubintv.keys import (
     WHOLE_NIGHT_SEQ,
     image_key,
     metadata_key,
     report_plot_key,
     report_text_key,
 )
-from rapid.publish.rubintv.night_report import list_figures
+from rapid.rubin.rubintv.night_report import list_figures
 from rapid.stores.products.store import open_products
 from rapid.stores.results.store import open_results
 from rapid.system.publish import publish_nights

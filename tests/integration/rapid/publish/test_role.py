@@ -16,9 +16,9 @@ from rapid.job_queue.client import AsyncJobQueue
 from rapid.job_queue.models import BatchKey, BatchSpec, EventKind, WorkerSpec
 from rapid.job_queue.users import user_name
 from rapid.publish.outbox import Outbox
-from rapid.publish.rubintv.channels import load_catalogue
-from rapid.publish.rubintv.night import PublishedNight
-from rapid.publish.rubintv.publisher import BucketDestination, RubinTVPublisher
+from rapid.rubin.rubintv.channels import load_catalogue
+from rapid.rubin.rubintv.night import PublishedNight
+from rapid.rubin.rubintv.publisher import BucketDestination, RubinTVPublisher
 from rapid.stores.products.store import open_products
 from rapid.stores.results.models import DetectorState, DetectorStatus
 from tests.support.publish.role import (

@@ -12,8 +12,8 @@ from hypothesis import strategies as st
 
 from rapid.definitions.camera.store import load_camera
 from rapid.errors import ConfigurationError
-from rapid.publish.rubintv.channels import load_catalogue
-from rapid.publish.rubintv.decide import (
+from rapid.rubin.rubintv.channels import load_catalogue
+from rapid.rubin.rubintv.decide import (
     FAILED,
     PARTIAL,
     WAITING,
@@ -23,8 +23,8 @@ from rapid.publish.rubintv.decide import (
     make_row,
     merge_rows,
 )
-from rapid.publish.rubintv.models import CELL_INDICATORS, ColumnSpec
-from rapid.publish.rubintv.night import PublishedNight
+from rapid.rubin.rubintv.models import CELL_INDICATORS, ColumnSpec
+from rapid.rubin.rubintv.night import PublishedNight
 from rapid.stores.results.models import DetectorState, DetectorStatus
 from tests.support.publish.rows import LSSTCAM, MAIN
 from tests.support.records import make_summary

@@ -12,8 +12,8 @@ from lsst.pipe.base.tests.mocks import DynamicConnectionConfig, DynamicTestPipel
 
 from payloads.focus.observatory_frame import intrinsic_zernikes_um
 from payloads.lsst_pipeline.output_run import check_set_point
-from rapid.outside.butler.set_point import DESIGN
-from rapid.publish import active_optics
+from rapid.rubin.active_optics import destination as active_optics
+from rapid.rubin.active_optics.set_point import DESIGN
 from tests.support.publish.active_optics import CORNERS, SUMMIT_TERMS, VISIT, make_report, read_um
 from tests.support.publish.aos_repository import CHAIN, AosRepository
 

@@ -10,8 +10,9 @@ from astropy.time import Time
 from payloads.astrometry.butler_catalogue import ButlerCatalogue
 from payloads.astrometry.catalogue import ReferenceCatalogue
 from payloads.quality.payload import ImageQuality, QualityConfig
+from rapid.definitions.consdb_columns import load_columns
 from rapid.errors import StoreError
-from rapid.publish.consdb_rows import load_columns, make_tables
+from rapid.rubin.consdb.rows import make_tables
 from replay.simulated.night import NightSimulator
 from replay.simulated.plan import make_plan
 from tests.cluster.chart import CHART

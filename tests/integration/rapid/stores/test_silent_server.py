@@ -8,7 +8,7 @@ import pytest
 import sqlalchemy as sa
 
 from rapid.errors import StoreError
-from rapid.outside.butler.lazy_import import daf_butler
+from rapid.rubin.butler.lazy_import import daf_butler
 from rapid.stores.results import schema, silent_server, sql
 from rapid.stores.results.migrations import NEWEST_REVISION, upgrade
 from rapid.stores.results.store import open_results

@@ -12,7 +12,7 @@ import httpx
 import pytest
 from PIL import Image
 
-from rapid.publish.rubintv.channels import load_catalogue
+from rapid.rubin.rubintv.channels import load_catalogue
 from tests.support.examples.examples import EXAMPLES, install
 from tests.support.influx import serve_influx
 from tests.support.installation import Installation

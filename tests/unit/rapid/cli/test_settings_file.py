@@ -12,10 +12,10 @@ from rapid.cli import app
 from rapid.cli.config_option import use_settings_file
 from rapid.definitions.camera.store import load_camera
 from rapid.errors import ConfigurationError
+from rapid.system.adapters.selection import has_destinations
 from rapid.system.alerts import read_alerts
 from rapid.system.limit_files import check_fwhm_limit
 from rapid.system.private_data import TOKEN_FILE, get_local_secret
-from rapid.system.role_settings import has_destinations
 from rapid.system.running_system import recall_requirements, remember_fwhm_limit
 from rapid.system.settings import make_settings
 

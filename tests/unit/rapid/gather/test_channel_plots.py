@@ -7,8 +7,8 @@ import pytest
 
 from rapid.gather.plot_messages import PlotTask
 from rapid.gather.plot_process import PlotMaker
-from rapid.publish.rubintv.channels import load_catalogue
-from rapid.publish.rubintv.decide import find_product
+from rapid.rubin.rubintv.channels import load_catalogue
+from rapid.rubin.rubintv.decide import find_product
 from rapid.stores.products.directory import DirectoryStore
 from rapid.stores.results.models import DetectorState, DetectorStatus
 from rapid.stores.results.store import open_results

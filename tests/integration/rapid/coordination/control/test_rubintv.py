@@ -10,9 +10,6 @@ import pytest
 import redis
 import redis.asyncio
 
-from rapid.coordination.control.rubintv_commands import RubinTVCommands
-from rapid.coordination.control.rubintv_owner import LISTENERS_KEY, find_owner, unregister_listener
-from rapid.coordination.control.rubintv_protocol import CONTROLS, KNOWN_KEYS, PREFIX, RESET_HEAD
 from rapid.coordination.control.store import AsyncControlStore
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.camera.store import load_camera
@@ -20,6 +17,9 @@ from rapid.definitions.pipeline.store import default_pipeline_registry
 from rapid.job_queue.client import AsyncJobQueue
 from rapid.job_queue.models import BatchKey, BatchSpec, WorkerCommand, WorkerOrder, WorkerSpec
 from rapid.job_queue.valkey import EmbeddedValkey
+from rapid.rubin.rubintv.admin_commands import RubinTVCommands
+from rapid.rubin.rubintv.admin_protocol import CONTROLS, KNOWN_KEYS, PREFIX, RESET_HEAD
+from rapid.rubin.rubintv.owner import LISTENERS_KEY, find_owner, unregister_listener
 from tests.support.users import add_users, remove_users, url_for_role
 from tests.support.valkey import serve_valkey
 from tests.support.waiting import TIMEOUT_S
@@ -263,7 +263,7 @@ async def test_keyspace_events_are_enabled_without_losing_other_flags(valkey, jo
 
 
 async def test_if_events_are_off_and_cannot_be_enabled_the_log_explains_how(tmp_path, camera, capsys, monkeypatch):
-    import rapid.coordination.control.rubintv_commands as module
+    import rapid.rubin.rubintv.admin_commands as module
 
     monkeypatch.setattr(module, "PROBE_TIMEOUT_S", 0.2)
     with serve_valkey(tmp_path / "valkey") as server:

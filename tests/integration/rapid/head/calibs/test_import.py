@@ -11,7 +11,7 @@ from prometheus_client import REGISTRY
 
 from rapid.definitions.duties import READ_ONLY_BUTLER_VARIABLE
 from rapid.job_queue.valkey import EmbeddedValkey
-from rapid.outside.butler.calib_import import CalibFollower
+from rapid.rubin.butler.calib_import import CalibFollower
 from rapid.stores.calibs.store import CalibStore
 from rapid.stores.results.models import CalibState
 from rapid.stores.results.store import open_results
@@ -91,7 +91,7 @@ def test_the_imported_calibs_follow_the_chain_and_only_new_ones_are_read(observa
     observatory.certify("bias", 2.0, since="2026-11-05")  # it leads the chain, although it starts earlier
     assert (follow(), observatory.levels("bias")) == (2, pytest.approx(2.0 * gains))
 
-    monkeypatch.setattr("rapid.outside.butler.calib_import.read_image", None)
+    monkeypatch.setattr("rapid.rubin.butler.calib_import.read_image", None)
     assert follow() == 0
     observatory.butler.collections.redefine_chain(chain, ["old"])
     assert (follow(), observatory.levels("bias")) == (1, pytest.approx(gains))

@@ -4,13 +4,13 @@ from types import SimpleNamespace
 
 import pytest
 
-from rapid.coordination.requests.pushed import read_pushed
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.pipeline.store import load_pipeline
 from rapid.head.requests.known_exposures import LocatedExposure
 from rapid.head.requests.process_exposures import ExposureProcessor
 from rapid.job_queue.client import AsyncJobQueue
 from rapid.job_queue.models import BatchKey, BatchSpec
+from rapid.rubin.ocps.pushed import read_pushed
 from tests.support.head.request_world import exposure
 
 CAMERA, VISIT = load_camera("LSSTCam"), exposure(7)

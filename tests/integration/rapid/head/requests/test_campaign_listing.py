@@ -4,7 +4,7 @@ from pathlib import Path
 
 import pytest
 
-from rapid.coordination.campaign.listings import ButlerListing, open_listing
+from rapid.coordination.campaign.listings import open_listing
 from rapid.coordination.campaign.missing_results import find_missing_results
 from rapid.coordination.campaign.plan import choose_exposures
 from rapid.coordination.requests.campaigns import CampaignSelection
@@ -12,8 +12,9 @@ from rapid.definitions.camera.store import load_camera
 from rapid.errors import ConfigurationError
 from rapid.outside.arrival.listing import RawListing
 from rapid.outside.arrival.source import open_source
-from rapid.outside.butler.raws import RawDatasets, RawToIngest
-from rapid.outside.butler.repository import RepositorySettings, open_repository
+from rapid.rubin.butler.listing import ButlerListing
+from rapid.rubin.butler.raws import RawDatasets, RawToIngest
+from rapid.rubin.butler.repository import RepositorySettings, open_repository
 from rapid.stores.results.store import ResultsStore, open_results
 from tests.support.guider import GUIDER_NAME, make_guider_raw, make_stamps
 from tests.support.ordinary import move_to, put_bytes

@@ -6,13 +6,14 @@ import os
 import pytest
 import redis
 
-from rapid.coordination.requests.pushed import read_pushed
 from rapid.coordination.requests.store import AsyncRequestQueue
-from rapid.definitions.duties import READ_ONLY_BUTLER_VARIABLE, Duty
+from rapid.definitions.duties import READ_ONLY_BUTLER_VARIABLE
 from rapid.errors import ConfigurationError
-from rapid.system.ingest import check_ingest
+from rapid.rubin.ingest.run import check_ingest
+from rapid.rubin.ocps.pushed import read_pushed
+from rapid.system.adapters.registry import list_duties
+from rapid.system.adapters.selection import has_destinations, list_adapter_roles
 from rapid.system.publish import publish_nights, run_publish
-from rapid.system.role_settings import needs_ingest
 from rapid.system.settings import make_settings
 from tests.support.head.pushed import next_record
 from tests.support.head.request_world import exposure
@@ -32,7 +33,7 @@ def make_shadow(**settings):
 
 async def test_the_requests_of_ocps_are_left_alone_but_our_own_are_answered(stage):
     await stage.kill()
-    await stage.become_leader(answers_ocps=False)
+    await stage.become_leader(answers_scripts=False)
     key, spec = "SmallCam9-FROM-OCS_EXPOSURES", read_pushed("EXPOSURES", str(exposure(1)).encode())
     requests = AsyncRequestQueue(stage.job_queue.connection, stage.camera.name)
     with redis.Redis.from_url(stage.url) as client:
@@ -68,11 +69,11 @@ async def test_the_publish_role_writes_only_where_it_has_taken_over(stage, tmp_p
 
 async def test_commands_that_would_write_name_the_missing_duty():
     settings = make_shadow(raws="raws", butler_repo="repo", publish_consdb="http://127.0.0.1:1/consdb")
-    assert not any((needs_ingest(settings), settings.publish_consdb, settings.rubintv))
+    assert not any((list_adapter_roles(settings), has_destinations(settings)))
     with pytest.raises(ConfigurationError, match="add `butler`"):
         check_ingest(settings)
     with pytest.raises(ConfigurationError, match="add `consdb`"):
-        await publish_nights(settings, [20261120], timeout_s=1.0, with_consdb=True)
+        await publish_nights(settings, [20261120], timeout_s=1.0, given=["publish_consdb"])
 
 
 @pytest.mark.parametrize("duties", ["consdb,active_optics", "ConsDB, active-optics,", ["consdb", "active_optics"]])
@@ -80,7 +81,7 @@ def test_duties_are_taken_over_one_by_one(duties):
     make_shadow()
     assert os.environ[READ_ONLY_BUTLER_VARIABLE]
     settings = make_shadow(duties=duties)
-    assert [duty for duty in Duty if settings.has_duty(duty)] == [Duty.CONSDB, Duty.ACTIVE_OPTICS]
+    assert set(filter(settings.has_duty, list_duties())) == {"consdb", "active_optics"}
     assert READ_ONLY_BUTLER_VARIABLE not in os.environ
 
 

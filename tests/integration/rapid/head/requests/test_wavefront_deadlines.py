@@ -8,12 +8,12 @@ import redis
 from lsst.daf.butler import Butler
 
 from rapid.base.runtime.tasks import background_tasks
-from rapid.coordination.requests.pushed import read_pushed
 from rapid.coordination.requests.store import AsyncRequestQueue
 from rapid.definitions.camera.store import load_camera
 from rapid.job_queue.client import AsyncJobQueue
 from rapid.job_queue.leadership import Leadership
-from rapid.publish.active_optics_requests import RequestDeadlines, find_awaited_visit
+from rapid.rubin.active_optics.requests import RequestDeadlines, find_awaited_visit
+from rapid.rubin.ocps.pushed import read_pushed
 from tests.support.head.pushed import next_record
 from tests.support.head.request_world import exposure
 from tests.support.publish.aos_repository import CHAIN, AosRepository

@@ -17,13 +17,13 @@ from rapid.definitions.exposure.byte_ranges import FileRanges
 from rapid.errors import ConfigurationError, NotFoundError, StoreError
 from rapid.head.services.notifications import ForwardedNotifications, forward_to_leader
 from rapid.head.services.protocol import LeaderContext, ServiceSettings
-from rapid.ingest.inspect_raw import inspect_raw
 from rapid.job_queue.client import AsyncJobQueue
 from rapid.outside.arrival.bucket import BucketSource
 from rapid.outside.arrival.bucket_listing import ListedObject, list_all_objects, list_newest_objects
 from rapid.outside.arrival.models import ExpectedSensors, HeaderCorrected, RawArrived, RawQuarantined
 from rapid.outside.arrival.source import open_raw, open_source, read_raw
 from rapid.outside.arrival.webhook import notify_router
+from rapid.rubin.ingest.inspect_raw import inspect_raw
 from rapid.stores.products.s3 import S3Store, parse_store_url
 from rapid.stores.results.store import open_results
 from tests.support.outside.bucket import DAY, Bucket, make_notification

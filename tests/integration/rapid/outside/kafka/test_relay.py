@@ -18,12 +18,12 @@ from rapid.coordination.next_visit.topics import VisitTopics
 from rapid.definitions.camera.store import load_camera
 from rapid.errors import StoreError
 from rapid.ingest import store
-from rapid.ingest.http import NotificationEndpoint, NotificationSettings
-from rapid.ingest.topics import NotificationTopics
 from rapid.job_queue.client import AsyncJobQueue
 from rapid.outside.kafka.models import KafkaMessage, RecordOutcome
 from rapid.outside.kafka.relay import RecordHandler, RecordRelay
 from rapid.outside.kafka.subscription import Subscription
+from rapid.rubin.ingest.http import NotificationEndpoint, NotificationSettings
+from rapid.rubin.ingest.topics import NotificationTopics
 from tests.support.valkey import serve_valkey
 from tests.support.waiting import TIMEOUT_S
 

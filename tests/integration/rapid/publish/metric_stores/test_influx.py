@@ -10,7 +10,7 @@ from rapid.publish.messages import OutboxMessage
 from rapid.publish.metric_stores.destination import MetricDestination
 from rapid.publish.metric_stores.documents import make_documents
 from rapid.publish.metric_stores.influx import InfluxConfig, InfluxSink, to_line
-from rapid.publish.metric_stores.sasquatch import SasquatchConfig, SasquatchSink
+from rapid.rubin.sasquatch.sink import SasquatchConfig, SasquatchSink
 from tests.support.publish.influx import make_document
 from tests.support.records import make_result, make_summary
 

@@ -20,8 +20,8 @@ from rapid.publish.mount_motion import MountMotionDestination
 from rapid.stores.products.directory import DirectoryStore
 from rapid.stores.results.models import DetectorState, DetectorStatus, ExposureSummary, GatherReason
 from rapid.stores.results.store import ResultsStore, open_results
+from rapid.system.adapters.selection import has_destinations
 from rapid.system.mount_motion import make_mount_motion
-from rapid.system.role_settings import has_destinations
 from replay.simulated.plan import make_plan
 from replay.simulated.telemetry import format_line_protocol
 from tests.support.deliver import deliver, delivering, until_delivered

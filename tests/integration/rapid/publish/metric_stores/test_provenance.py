@@ -4,8 +4,8 @@ from datetime import UTC, datetime
 
 from rapid.publish.metric_stores.documents import make_documents
 from rapid.publish.metric_stores.influx import to_line
-from rapid.publish.metric_stores.sasquatch import avro_name
-from rapid.publish.metric_stores.verify_job import to_verify_job
+from rapid.rubin.sasquatch.sink import avro_name
+from rapid.rubin.sasquatch.verify_job import to_verify_job
 from rapid.stores.results.afterburner import join_results
 from rapid.stores.results.provenance import summarise_provenance
 from tests.support.records import make_result, make_summary

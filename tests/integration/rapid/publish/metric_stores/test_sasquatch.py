@@ -10,8 +10,8 @@ import pytest
 
 from rapid.publish.messages import DeferredError, OutboxMessage
 from rapid.publish.metric_stores.destination import MetricDestination
-from rapid.publish.metric_stores.sasquatch import SasquatchConfig, SasquatchSink, avro_name
-from rapid.publish.metric_stores.verify_job import to_verify_job, to_verify_text
+from rapid.rubin.sasquatch.sink import SasquatchConfig, SasquatchSink, avro_name
+from rapid.rubin.sasquatch.verify_job import to_verify_job, to_verify_text
 from tests.support.publish.influx import make_document
 from tests.support.records import make_result, make_summary
 

@@ -5,12 +5,12 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from rapid.coordination.control.models import ControlState
-from rapid.coordination.control.rubintv_protocol import CONTROLS, MAX_READBACK_LENGTH, PREFIX, format_rejection
 from rapid.coordination.control.rules import as_patch, patch_state, validate_state
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.pipeline.models import Pipeline, Rule
 from rapid.definitions.pipeline.store import default_pipeline_registry
 from rapid.errors import ConfigurationError
+from rapid.rubin.rubintv.admin_protocol import CONTROLS, MAX_READBACK_LENGTH, PREFIX, format_rejection
 
 CAMERA = load_camera("LSSTCam")
 REGISTRY = default_pipeline_registry()

@@ -3,7 +3,7 @@
 import pytest
 
 from rapid.coordination.requests.errors import BadRequestError
-from rapid.display.api.uws import JobRequest, read_job
+from rapid.rubin.ocps.uws import JobRequest, read_job
 
 
 def parse_job_variables(url: str, options: str = ""):

@@ -9,12 +9,12 @@ from hypothesis import strategies as st
 from rapid.coordination.requests.checks import check_spec
 from rapid.coordination.requests.errors import BadRequestError
 from rapid.coordination.requests.models import RequestSpec, request_schema
-from rapid.coordination.requests.query import read_data_query
 from rapid.coordination.requests.reading import MAX_BYTES, read_json, read_spec
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.pipeline.store import packaged_pipeline_registry
-from rapid.display.api.uws import JobRequest, read_job
 from rapid.errors import RapidError
+from rapid.rubin.ocps.query import read_data_query
+from rapid.rubin.ocps.uws import JobRequest, read_job
 
 JSON_VALUES = st.recursive(
     st.none() | st.booleans() | st.integers() | st.floats(allow_nan=True) | st.text(max_size=20),

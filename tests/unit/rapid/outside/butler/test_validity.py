@@ -4,7 +4,7 @@ from datetime import UTC, datetime
 
 import pytest
 
-from rapid.outside.butler.validity import choose_spans
+from rapid.rubin.butler.validity import choose_spans
 from rapid.stores.results.models import CalibRecord
 
 

@@ -1,0 +1,1 @@
+"""Give our wavefronts to MTAOS, the system that corrects the telescope's optics."""

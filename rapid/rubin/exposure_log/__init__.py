@@ -1,0 +1,1 @@
+"""Copy the messages of the observatory's exposure log to the summaries."""

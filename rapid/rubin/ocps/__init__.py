@@ -1,0 +1,1 @@
+"""Answer the requests of OCPS, the service with which observing scripts start pipelines."""

@@ -1,0 +1,1 @@
+"""Give the observatory's script ``correct_pointing`` the pointing offsets."""

@@ -1,0 +1,1 @@
+"""Send metrics to Sasquatch, the observatory's time-series service, and export them for `lsst.verify`."""
