@@ -11,6 +11,7 @@ from typing import Any
 
 from payloads.measured import as_finite_float, find_metric
 from rapid.base.text.plain_text import collapse_whitespace
+from rapid.base.text.syntax_trees import parse_syntax_tree
 
 _OPERATORS: dict[type[ast.AST], Callable[..., float]] = {
     ast.Add: operator.add,
@@ -23,10 +24,7 @@ _SYNTAX_HINT = "a formula may contain only names, numbers, + - * /, abs() and `o
 
 @lru_cache(maxsize=1024)
 def _parse(formula: str) -> ast.expr:
-    try:
-        return ast.parse(collapse_whitespace(formula.replace("−", "-").replace("–", "-")), mode="eval").body
-    except SyntaxError:
-        raise ValueError(f"cannot be read: {_SYNTAX_HINT}") from None
+    return parse_syntax_tree(collapse_whitespace(formula.replace("−", "-").replace("–", "-")), hint=_SYNTAX_HINT)
 
 
 def list_names_in_formula(formula: str) -> list[str]:

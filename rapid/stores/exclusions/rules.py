@@ -7,7 +7,8 @@ if a single amp satisfies the whole expression. A missing measurement never excl
 from collections.abc import Iterator
 from dataclasses import dataclass
 
-from payloads.expressions import METADATA_NAMES, Expression, ExpressionError, parse_expression
+from payloads.expressions import METADATA_NAMES, Expression, parse_expression
+from rapid.base.text.syntax_trees import ExpressionError
 from rapid.stores.exclusions.models import ExclusionError
 from rapid.stores.results.models import DetectorResult, Scalar
 

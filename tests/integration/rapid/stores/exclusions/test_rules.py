@@ -75,18 +75,22 @@ def test_a_rule_on_amps_is_met_by_one_amp_as_a_whole():
     [
         ("", "is empty"),
         ("level", "expected a comparison"),
-        ("level >", "ends too soon"),
-        ("level = 5", "to compare write =="),
-        ("level > 5 extra", "expected and, or"),
-        ("(level > 5", "to close the ( of column 1"),
-        ("level > 5)", "expected and, or"),
+        ("level >", "cannot be read: write comparisons such as"),
+        ("level = 5", "to compare write == (column 7)"),
+        ("level > 5 extra", "and, or and not (column 11)"),
+        ("(level > 5", "(column 1)"),
+        ("level > 5)", "(column 10)"),
         ("__import__('os')", "expected a comparison"),
         ("level.real > 5", "means nothing here (column 6)"),
+        ("level > 5 # comment", "means nothing here (column 11)"),
         ("level in (1, 2)", "in is for detector"),
-        ("detector in", "expected a name"),
+        ("level > 1 and detector in ()", "expected a name"),
+        ("level > 1-2", "expected a name or a number"),
+        ("level > null", "expected a name or a number"),
+        ("1 < level < 2", "expected a comparison"),
         ("detector == R22_S11", "names no metric"),
         ("not " * 30 + "a > 1", "are nested"),
-        ("(" * 30 + "a > 1" + ")" * 30, "are nested"),
+        ("(" * 300 + "a > 1" + ")" * 300, "cannot be read"),
         ("a > 1 or " * 200 + "a > 1", "1000 at most"),
     ],
 )
@@ -94,6 +98,14 @@ def test_an_invalid_rule_is_refused_with_its_column(text, message):
     with pytest.raises(RuleError, match=r"rule: ") as error:
         parse_rule(text)
     assert message in str(error.value)
+
+
+@pytest.mark.parametrize(
+    "text",
+    ["NOT class > 007 AND lambda IS NULL", "class>-1e3 or\nclass == 'a\\'", "class < .5 and amp not in (00, 'C 1')"],
+)
+def test_words_and_numbers_that_python_reads_otherwise_keep_their_meaning(text):
+    assert parse_rule(text).matches({"class": 0.25, "amp": "C00"})
 
 
 @given(st.text(max_size=80))
