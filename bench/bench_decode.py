@@ -21,7 +21,7 @@ from sky_raws import CAMERA_NAME
 
 from payloads.raw.segments import SegmentReader
 from rapid.definitions.camera.store import load_camera
-from rapid.definitions.exposure.fits_header import scan
+from rapid.image_files.fits_header import scan
 
 
 def make_raw(*, compressed: bool) -> bytes:

@@ -12,7 +12,7 @@ from typing import NamedTuple
 
 import numpy as np
 
-from rapid.definitions.exposure.fits_cards import BLOCK_BYTES, header
+from rapid.image_files.fits_cards import BLOCK_BYTES, header
 
 BIAS_ADU, SKY_ADU, READ_NOISE_ADU = 500.0, 600.0, 5.0
 FWHM_PX = 3.2

@@ -26,8 +26,8 @@ from whole_system import wait_until_idle
 
 from rapid.config import reveal_secret
 from rapid.definitions.camera.store import load_camera
-from rapid.definitions.exposure.fits_cards import card
 from rapid.definitions.exposure.naming import raw_key
+from rapid.image_files.fits_cards import card
 from rapid.job_queue.client import AsyncJobQueue
 from rapid.job_queue.models import EventKind, WorkerSpec
 from rapid.stores.products.naming import detector_key

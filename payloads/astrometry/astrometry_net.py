@@ -18,7 +18,7 @@ import numpy as np
 from payloads.astrometry.projections import CoordinateArray
 from rapid.base.runtime.descendants import start_lasting_process
 from rapid.definitions.camera.models import Detector
-from rapid.definitions.exposure import fits_cards
+from rapid.image_files import fits_cards
 
 SOLVER_PROGRAM = "solve-field"
 MIN_STARS = 10

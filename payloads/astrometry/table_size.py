@@ -3,7 +3,7 @@
 import os
 from pathlib import Path
 
-from rapid.definitions.exposure.compressed_files import decompress_chunks, is_compressed
+from rapid.image_files.compressed_files import decompress_chunks, is_compressed
 
 
 def check_table_size(path: Path, max_bytes: int) -> None:

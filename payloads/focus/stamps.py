@@ -9,8 +9,8 @@ from numpy.typing import NDArray
 
 from payloads.focus.wavefront import NOLL_INDICES, DonutStamp, WavefrontFit
 from rapid.base.runtime.lazy_modules import lazy_module
-from rapid.definitions.exposure.fits_cards import BLOCK_BYTES, Cards
-from rapid.definitions.exposure.fits_cards import header as write_header
+from rapid.image_files.fits_cards import BLOCK_BYTES, Cards
+from rapid.image_files.fits_cards import header as write_header
 
 if TYPE_CHECKING:
     from astropy.io import fits

@@ -14,8 +14,8 @@ from payloads.guider.view import StampView
 from payloads.plugin import Frame, Metric, PayloadConfig, ProductFile
 from payloads.quantiles import median
 from payloads.raw.guider import GuiderStamp, read_stamps
-from rapid.definitions.exposure.fits_header import scan
 from rapid.errors import PayloadError
+from rapid.image_files.fits_header import scan
 
 SECONDS_PER_DAY = 86_400.0
 MIN_STAMPS_FOR_TREND = 3

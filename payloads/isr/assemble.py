@@ -9,8 +9,8 @@ from payloads.plugin import Frame, PayloadConfig
 from payloads.raw.guider import measure_stamps
 from payloads.raw.segments import SegmentReader, Segments, matches_detector
 from rapid.definitions.camera.models import Detector
-from rapid.definitions.exposure.fits_header import FitsStructure, scan
 from rapid.errors import PayloadError
+from rapid.image_files.fits_header import FitsStructure, scan
 
 
 def assemble(segments: Segments, detector: Detector) -> NDArray[np.float32]:

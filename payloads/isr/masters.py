@@ -14,12 +14,12 @@ from payloads.plugin import Frame
 from payloads.raw.pixels import image_shape, read_pixels
 from payloads.raw.segments import SegmentReader, UndecodedSegments, drop_auxiliary_images
 from rapid.definitions.camera.models import Amp, Box, describe_segment
-from rapid.definitions.exposure.fits_header import FitsStructure
 from rapid.definitions.exposure.header_values import HeaderValues
 from rapid.definitions.exposure.models import ImageType
 from rapid.definitions.exposure.processed_files import is_bias_subtracted, read_pedestal_adu
-from rapid.definitions.exposure.xisf_files import FULL_SCALE_ADU
 from rapid.errors import PayloadError
+from rapid.image_files.fits_header import FitsStructure
+from rapid.image_files.xisf_files import FULL_SCALE_ADU
 
 FLAT_LEVEL_ADU = 20_000.0
 """The level to which a flat is scaled, so that the corrections see a usual flat."""

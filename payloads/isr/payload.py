@@ -45,10 +45,10 @@ from payloads.raw.planes import count_planes
 from payloads.raw.segments import UndecodedSegments
 from payloads.row_strips import RowStrips
 from rapid.definitions.camera.models import Amp, Box
-from rapid.definitions.exposure.fits_header import FitsStructure, scan
 from rapid.definitions.exposure.masters import BIAS_ALREADY_SUBTRACTED
 from rapid.definitions.exposure.models import ImageType
 from rapid.errors import PayloadError
+from rapid.image_files.fits_header import FitsStructure, scan
 
 __all__ = ["Isr", "IsrConfig"]
 

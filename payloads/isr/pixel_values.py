@@ -17,7 +17,7 @@ from payloads.isr.inputs import IsrInputs
 from payloads.plugin import Frame
 from payloads.quantiles import percentiles
 from rapid.definitions.exposure.header_values import HeaderValues
-from rapid.definitions.exposure.xisf_files import FULL_SCALE_ADU
+from rapid.image_files.xisf_files import FULL_SCALE_ADU
 
 SAMPLE_STEP = 7
 """Step between the rows and columns that are sampled."""

@@ -32,11 +32,11 @@ from payloads.raw.camera_site import format_site_lines
 from payloads.raw.known_instruments import InstrumentPreset, find_instrument
 from rapid.definitions.camera.guesses import WRITTEN_MARKER
 from rapid.definitions.exposure.common_keys import FILTER_KEYS
-from rapid.definitions.exposure.fits_header import FitsStructure
 from rapid.definitions.exposure.header_values import HeaderValues
 from rapid.definitions.exposure.models import ImageType
 from rapid.definitions.exposure.optics_keys import pixel_area_deg2, read_optics, read_rig
 from rapid.definitions.exposure.readout_keys import read_readout
+from rapid.image_files.fits_header import FitsStructure
 
 MAX_NOISE_RATIO = 1.5
 """Maximum ratio between the measured read noise and that in the header. Above it, the header value is flagged."""

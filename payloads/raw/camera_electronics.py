@@ -13,8 +13,8 @@ from payloads.raw.pixels import max_representable_adu
 from payloads.raw.planes import read_middle_plane
 from rapid.base.runtime.lazy_modules import lazy_module
 from rapid.definitions.camera.sections import Section
-from rapid.definitions.exposure.fits_header import FitsStructure, Hdu
 from rapid.definitions.exposure.header_values import HeaderValues
+from rapid.image_files.fits_header import FitsStructure, Hdu
 
 if TYPE_CHECKING:
     from payloads.isr import statistics as kernels

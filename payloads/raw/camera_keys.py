@@ -16,7 +16,6 @@ from rapid.definitions.exposure.common_keys import (
     filter_in_wheels,
     find_begin,
 )
-from rapid.definitions.exposure.fits_header import FitsStructure
 from rapid.definitions.exposure.header_values import HeaderValues
 from rapid.definitions.exposure.header_words import parse_image_type
 from rapid.definitions.exposure.models import ImageType
@@ -24,6 +23,7 @@ from rapid.definitions.exposure.naming import parse_raw_name
 from rapid.definitions.exposure.ordinary_translator import OrdinaryTranslator
 from rapid.definitions.exposure.processed_files import count_processing_indications, find_origin
 from rapid.definitions.exposure.times import is_time_scale
+from rapid.image_files.fits_header import FitsStructure
 
 EXPOSURE_NUMBER_KEYS = (
     "EXPNUM",

@@ -12,9 +12,9 @@ from payloads.raw.pixels import image_shape
 from payloads.raw.segments import drop_auxiliary_images
 from rapid.definitions.camera.sections import Section, parse_section
 from rapid.definitions.exposure.detector_files import DETECTOR_KEYS
-from rapid.definitions.exposure.fits_header import Hdu
 from rapid.definitions.exposure.header_values import HeaderValues
 from rapid.definitions.exposure.readout_keys import read_binning_factors
+from rapid.image_files.fits_header import Hdu
 
 _AMP_KEYS = (("DATASEC", "BIASSEC"), ("DSEC", "BSEC"), ("TRIMSEC", "BIASSEC"), ("TSEC", "BSEC"))
 """Prefixes of the keys for the data and overscan sections of amps that share an image: DATASECA, TSEC11, ..."""

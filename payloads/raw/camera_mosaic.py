@@ -12,10 +12,10 @@ from payloads.raw.camera_samples import SampleRaw, merged_header, read_header_va
 from payloads.raw.pixels import image_shape
 from payloads.raw.segments import drop_auxiliary_images
 from rapid.definitions.exposure.common_keys import FILTER_KEYS, find_begin
-from rapid.definitions.exposure.fits_header import Hdu
 from rapid.definitions.exposure.header_values import HeaderValues
 from rapid.definitions.exposure.raw_wcs import read_wcs_matrix
 from rapid.definitions.exposure.translate import merge_headers
+from rapid.image_files.fits_header import Hdu
 
 _DETECTOR_KEY = re.compile(r"(CCD|CHIP|DET|DETECTOR|SENSOR)[-_]?(NUM|NO|ID|NAME|POS)?")
 

@@ -8,13 +8,13 @@ from typing import Any
 from payloads.raw.pixels import image_shape
 from rapid.base.text.plurals import pluralize
 from rapid.definitions.exposure.common_keys import IMAGE_TYPE_KEYS
-from rapid.definitions.exposure.fits_header import FitsStructure
 from rapid.definitions.exposure.header_values import HeaderValues
 from rapid.definitions.exposure.header_words import parse_image_type
 from rapid.definitions.exposure.models import ImageType
 from rapid.definitions.exposure.optics_keys import pixel_area_deg2
 from rapid.definitions.exposure.translate import merge_headers
 from rapid.errors import CorruptRawError
+from rapid.image_files.fits_header import FitsStructure
 
 SampleRaw = tuple[Path, FitsStructure]
 """The path of a raw file and its scanned headers."""

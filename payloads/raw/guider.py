@@ -15,8 +15,8 @@ from payloads.plugin import Frame
 from payloads.quantiles import robust_scatter
 from payloads.raw.pixels import read_pixels
 from payloads.raw.rice_hdu import padded_file_buffer
-from rapid.definitions.exposure.fits_header import FitsStructure
 from rapid.errors import CorruptRawError
+from rapid.image_files.fits_header import FitsStructure
 
 MAX_STAMPS = 20_000
 

@@ -13,9 +13,9 @@ from numpy.typing import NDArray
 
 from payloads.raw.apart import decoder
 from payloads.raw.rice_hdu import find_rice_tiles, padded_file_buffer
-from rapid.definitions.exposure.card_parsing import check_image_size
-from rapid.definitions.exposure.fits_header import BLOCK_BYTES, CARD_BYTES, FitsStructure, Hdu
 from rapid.errors import CorruptRawError
+from rapid.image_files.card_parsing import check_image_size
+from rapid.image_files.fits_header import BLOCK_BYTES, CARD_BYTES, FitsStructure, Hdu
 
 MAX_TABLE_COLUMNS = 999
 """Maximum number of table columns in the FITS standard; a compressed image has one to seven."""

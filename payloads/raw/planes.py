@@ -13,10 +13,10 @@ import numpy as np
 from numpy.typing import NDArray
 
 from payloads.raw.pixels import decode_packed_planes, image_shape, read_pixels, read_stored_plane, to_counts
-from rapid.definitions.exposure.byte_ranges import iter_chunks
-from rapid.definitions.exposure.card_parsing import is_end
-from rapid.definitions.exposure.fits_cards import CardValue, card
-from rapid.definitions.exposure.fits_header import BLOCK_BYTES, CARD_BYTES, FitsStructure, Hdu
+from rapid.image_files.byte_ranges import iter_chunks
+from rapid.image_files.card_parsing import is_end
+from rapid.image_files.fits_cards import CardValue, card
+from rapid.image_files.fits_header import BLOCK_BYTES, CARD_BYTES, FitsStructure, Hdu
 
 MAX_SAMPLED_PLANES = 9
 """Number of planes of a cube that are compared."""

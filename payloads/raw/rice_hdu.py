@@ -8,8 +8,8 @@ import numpy as np
 from numpy.typing import NDArray
 
 from rapid.base.runtime.lazy_modules import lazy_module
-from rapid.definitions.exposure.fits_header import FitsStructure, Hdu
 from rapid.errors import CorruptRawError
+from rapid.image_files.fits_header import FitsStructure, Hdu
 
 if TYPE_CHECKING:
     from payloads.raw import rice

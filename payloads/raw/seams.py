@@ -17,7 +17,7 @@ from payloads.measured import Metric
 from payloads.raw.segments import SegmentReader, UndecodedSegments
 from rapid.base.runtime.mappings import drop_none
 from rapid.definitions.camera.models import Detector
-from rapid.definitions.exposure.fits_header import scan
+from rapid.image_files.fits_header import scan
 
 N_SEGMENTS, N_SEGMENT_SAMPLES = 5, 128
 """Number of segments of a row, most of which a seam must cross, and the maximum number of pixels sampled in each."""

@@ -27,8 +27,8 @@ from rapid.base.text.plurals import pluralize
 from rapid.definitions.camera.models import Amp, Box, Detector, describe_segment
 from rapid.definitions.camera.sections import parse_section as parse_section
 from rapid.definitions.camera.sections import section_size
-from rapid.definitions.exposure.fits_header import FitsStructure, Hdu
 from rapid.errors import CorruptRawError, UnlikeCameraError
+from rapid.image_files.fits_header import FitsStructure, Hdu
 
 _AUXILIARY_HDU_NAME = re.compile(r"^(MASK|BPM|DQ|FLAG|ERR|VAR|UNCERT|WEIGHT|WHT|THUMB|PREVIEW)", re.IGNORECASE)
 

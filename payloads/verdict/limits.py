@@ -19,8 +19,8 @@ from payloads.verdict.verdict import Check, NotMeasured, UnmeasuredCode
 from rapid.base.runtime.numbers import clamp
 from rapid.base.text.known_names import find_closest
 from rapid.base.text.plurals import pluralize
-from rapid.definitions.exposure.xisf_files import FULL_SCALE_ADU
 from rapid.definitions.metrics import describe
+from rapid.image_files.xisf_files import FULL_SCALE_ADU
 
 CHECK_DECIMALS = 4
 """Number of decimals with which a check stores its numbers."""

@@ -36,7 +36,6 @@ from rapid.base.runtime.mappings import drop_keys
 from rapid.base.runtime.scratch import prefer_scratch_folder
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.camera.store import load_camera
-from rapid.definitions.exposure.byte_ranges import compute_crc32
 from rapid.definitions.pipeline.models import Pipeline
 from rapid.definitions.pipeline.store import load_pipeline
 from rapid.definitions.pipeline_kinds import JobKind
@@ -46,6 +45,7 @@ from rapid.errors import (
     RapidError,
     Retry,
 )
+from rapid.image_files.byte_ranges import compute_crc32
 from rapid.job_queue.models import PROMPT, Job
 from rapid.stores.calibs.store import CalibCache, CalibStore, FrameCalibs
 from rapid.stores.exclusions.decide import split_excluded_amps

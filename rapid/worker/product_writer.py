@@ -5,8 +5,8 @@ from typing import Any
 
 import numpy as np
 
-from rapid.definitions.exposure.fits_cards import BLOCK_BYTES
-from rapid.definitions.exposure.fits_cards import header as write_header
+from rapid.image_files.fits_cards import BLOCK_BYTES
+from rapid.image_files.fits_cards import header as write_header
 from rapid.stores.products.naming import detector_key
 from rapid.stores.products.store import ProductsStore
 from rapid.stores.products.tables import write_table_json

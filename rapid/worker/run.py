@@ -22,19 +22,19 @@ from rapid.base.runtime.clock import utc_now
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.camera.readout_modes import camera_in_mode
 from rapid.definitions.camera.store import load_camera
-from rapid.definitions.exposure.byte_ranges import Content, compute_checksum
-from rapid.definitions.exposure.compressed_files import open_content
 from rapid.definitions.exposure.detector_files import extract_file_name
-from rapid.definitions.exposure.fits_header import scan
 from rapid.definitions.exposure.formats import FitsFormat, choose_format
 from rapid.definitions.exposure.models import ExposureInfo, ImageType
 from rapid.definitions.exposure.naming import parse_raw_name
-from rapid.definitions.exposure.scratch_files import MAX_HELD_BYTES
 from rapid.definitions.metric_values import convert_metrics
 from rapid.definitions.pipeline.code import Code
 from rapid.definitions.pipeline.models import Pipeline, PipelineRegistry
 from rapid.definitions.pipeline.store import choose_pipeline
 from rapid.errors import MisnamedRawError, NotFoundError
+from rapid.image_files.byte_ranges import Content, compute_checksum
+from rapid.image_files.compressed_files import open_content
+from rapid.image_files.fits_header import scan
+from rapid.image_files.scratch_files import MAX_HELD_BYTES
 from rapid.stores.results.models import DetectorResult, Provenance
 from rapid.worker.optional_steps import OptionalSteps, count_required_steps, drop_unusable_steps
 from rapid.worker.raw_errors import RawRemovedError

@@ -15,9 +15,9 @@ from payloads.raw.segments import SegmentReader, UndecodedSegments
 from rapid.definitions.camera.models import Amp, Camera, Detector
 from rapid.definitions.camera.readout_modes import camera_in_mode
 from rapid.definitions.exposure.detector_files import find_detector_hdus
-from rapid.definitions.exposure.fits_header import FitsStructure
 from rapid.definitions.exposure.reader import read_info
 from rapid.errors import NotFoundError
+from rapid.image_files.fits_header import FitsStructure
 
 Image = NDArray[np.float32]
 

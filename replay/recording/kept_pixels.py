@@ -13,10 +13,10 @@ from numpy.typing import NDArray
 from payloads.gaussian import MAD_TO_SIGMA
 from payloads.raw.segments import SegmentReader, Segments
 from rapid.definitions.camera.models import Amp, Detector
-from rapid.definitions.exposure.fits_header import FitsStructure, scan
 from rapid.definitions.exposure.header_values import HeaderValues
 from rapid.definitions.exposure.readout_keys import read_readout
 from rapid.errors import ConfigurationError
+from rapid.image_files.fits_header import FitsStructure, scan
 from replay.simulated.fits_writer import CardValue, raw_bytes
 
 N_STAMPS = 48

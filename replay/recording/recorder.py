@@ -17,11 +17,11 @@ from rapid.coordination.control.models import ControlState
 from rapid.coordination.requests.archive import RequestArchive
 from rapid.coordination.requests.models import RequestState
 from rapid.definitions.camera.models import Camera
-from rapid.definitions.exposure.fits_cards import CardValue
 from rapid.definitions.exposure.ids import exposure_id_to_day_obs
 from rapid.definitions.exposure.naming import raw_key
 from rapid.definitions.exposure.times import as_utc
 from rapid.errors import ConfigurationError, RapidError
+from rapid.image_files.fits_cards import CardValue
 from rapid.job_queue.models import Event, EventKind
 from rapid.outside.arrival.source import read_raw
 from rapid.redaction import redact_document

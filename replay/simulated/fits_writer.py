@@ -18,13 +18,13 @@ from rapid.base.runtime.mappings import drop_keys
 from rapid.base.text.checksums import sha256_hex
 from rapid.definitions.camera.models import Amp, Detector
 from rapid.definitions.camera.readout import Readout
-from rapid.definitions.exposure.fits_cards import BLOCK_BYTES
-from rapid.definitions.exposure.fits_cards import Cards as Cards
-from rapid.definitions.exposure.fits_cards import CardValue as CardValue
-from rapid.definitions.exposure.fits_cards import card as card
-from rapid.definitions.exposure.fits_cards import card_text as card_text
-from rapid.definitions.exposure.fits_cards import format_cards as format_cards
-from rapid.definitions.exposure.fits_cards import header as header
+from rapid.image_files.fits_cards import BLOCK_BYTES
+from rapid.image_files.fits_cards import Cards as Cards
+from rapid.image_files.fits_cards import CardValue as CardValue
+from rapid.image_files.fits_cards import card as card
+from rapid.image_files.fits_cards import card_text as card_text
+from rapid.image_files.fits_cards import format_cards as format_cards
+from rapid.image_files.fits_cards import header as header
 from replay.simulated.rice_encoder import BLOCK_SIZE, encode
 
 CardList = list[tuple[str, CardValue, str]]

@@ -24,8 +24,6 @@ from rapid.definitions.camera.models import CAMERA_NAME, Camera
 from rapid.definitions.camera.rig import Rig
 from rapid.definitions.camera.store import extend_definition, list_cameras, load_camera, load_guesses
 from rapid.definitions.exposure.common_keys import IMAGE_TYPE_KEYS
-from rapid.definitions.exposure.compressed_files import is_compressed
-from rapid.definitions.exposure.fits_header import FitsStructure, open_ranges, scan
 from rapid.definitions.exposure.identity import choose_camera
 from rapid.definitions.exposure.ignored_folders import is_ignored_folder
 from rapid.definitions.exposure.naming import parse_raw_name
@@ -41,6 +39,8 @@ from rapid.errors import (
     UndatedRawError,
     WrongCameraError,
 )
+from rapid.image_files.compressed_files import is_compressed
+from rapid.image_files.fits_header import FitsStructure, open_ranges, scan
 from rapid.outside.arrival.decide import FileKind, classify_file
 from rapid.outside.arrival.directory import read_file
 from rapid.outside.arrival.inspect_file import inspect_file

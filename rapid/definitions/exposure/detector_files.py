@@ -10,11 +10,11 @@ from dataclasses import dataclass
 from typing import Any
 
 from rapid.definitions.camera.models import Camera, Detector
-from rapid.definitions.exposure.compressed_files import open_content
-from rapid.definitions.exposure.fits_header import FitsStructure, Hdu, scan
 from rapid.definitions.exposure.header_values import HeaderValues
 from rapid.definitions.exposure.naming import RAW_ENDING, split_stand_in_uri
 from rapid.errors import CorruptRawError
+from rapid.image_files.compressed_files import open_content
+from rapid.image_files.fits_header import FitsStructure, Hdu, scan
 
 _DETECTOR_URI = re.compile(
     rf"(?P<file>.+{RAW_ENDING})#detector=(?P<detector>\d+)&hdu=(?P<hdus>\d+(?:,\d+)*)", re.I | re.S

@@ -15,7 +15,6 @@ from rapid.base.runtime.plugins import FORMATS, list_entry_points, load_entry, r
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.exposure.common_keys import has_rubin_headers
-from rapid.definitions.exposure.fits_header import Hdu
 from rapid.definitions.exposure.identity import identify_ccd_type
 from rapid.definitions.exposure.models import ExposureInfo
 from rapid.definitions.exposure.naming import RawName, parse_raw_name
@@ -23,6 +22,7 @@ from rapid.definitions.exposure.reader import read_info, read_parts
 from rapid.definitions.exposure.translate import merge_headers
 from rapid.errors import ConfigurationError as ConfigurationError
 from rapid.errors import RapidError
+from rapid.image_files.fits_header import Hdu
 
 __all__ = [
     "FitsFormat",

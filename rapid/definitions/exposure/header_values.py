@@ -51,7 +51,7 @@ class HeaderValues:
     Parameters
     ----------
     header
-        Keys and values as `rapid.definitions.exposure.fits_header.scan` or astropy give them; not modified.
+        Keys and values as `rapid.image_files.fits_header.scan` or astropy give them; not modified.
     """
 
     def __init__(self, header: Mapping[str, Any]) -> None:

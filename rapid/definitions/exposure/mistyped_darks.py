@@ -7,9 +7,9 @@ import re
 from typing import TYPE_CHECKING, Any
 
 from rapid.definitions.camera.models import Amp, Camera
-from rapid.definitions.exposure.fits_header import FitsStructure
 from rapid.definitions.exposure.models import ExposureInfo, ImageType
 from rapid.definitions.exposure.pixel_rows import SOURCE_RADIUS_PX, read_rows
+from rapid.image_files.fits_header import FitsStructure
 
 if TYPE_CHECKING:
     from numpy.typing import NDArray

@@ -4,8 +4,8 @@ import io
 import warnings
 from typing import TYPE_CHECKING, Any
 
-from rapid.definitions.exposure.fits_header import FitsStructure
 from rapid.definitions.exposure.header_values import HeaderValues
+from rapid.image_files.fits_header import FitsStructure
 
 if TYPE_CHECKING:
     from numpy.typing import NDArray

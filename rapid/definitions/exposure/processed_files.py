@@ -13,13 +13,13 @@ from typing import Any, Literal
 from pydantic import Field
 
 from rapid.base.text.site_files import read_yaml
-from rapid.definitions.exposure.card_parsing import DARK_IN_HISTORY_KEY
 from rapid.definitions.exposure.common_keys import EXPOSURE_TIME_KEYS, IMAGE_TYPE_KEYS
 from rapid.definitions.exposure.header_values import HeaderValues
 from rapid.definitions.exposure.models import ExposureInfo, ImageType
 from rapid.definitions.exposure.stored_metadata import StoredMetadata
 from rapid.definitions.exposure.target_names import normalise_target
 from rapid.documents import FrozenModel
+from rapid.image_files.card_parsing import DARK_IN_HISTORY_KEY
 
 RULES_FILE = Path(__file__).with_name("other_programs.yaml")
 MAX_STACKED = 100_000

@@ -8,15 +8,15 @@ from rapid.base.text.plurals import pluralize
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.camera.readout_modes import camera_in_mode
 from rapid.definitions.camera.store import load_camera
-from rapid.definitions.exposure.byte_ranges import Content
 from rapid.definitions.exposure.detector_files import find_detector_hdus, split_uri
-from rapid.definitions.exposure.fits_header import FitsStructure, scan
 from rapid.definitions.exposure.mistyped_darks import find_named_type, retype_dark
 from rapid.definitions.exposure.mistyped_flats import is_named_as_flat, retype_flat
 from rapid.definitions.exposure.models import ExposureInfo
 from rapid.definitions.exposure.naming import parse_raw_name
 from rapid.definitions.exposure.translate import translate
 from rapid.errors import CorruptRawError
+from rapid.image_files.byte_ranges import Content
+from rapid.image_files.fits_header import FitsStructure, scan
 
 
 def read_info(data: Content, *, uri: str, camera: Camera | None = None) -> tuple[ExposureInfo, FitsStructure]:

@@ -13,7 +13,6 @@ from payloads.focal_plane.stretch import choose_stretch
 from rapid.base.runtime.lazy_opencv import cv2
 from rapid.definitions.camera.models import Detector
 from rapid.definitions.exposure.detector_files import extract_file_name
-from rapid.definitions.exposure.fits_header import scan
 from rapid.display.api.routes import DetectorId, ExposureId
 from rapid.display.images.image_service import ImageService
 from rapid.display.images.models import ProcessingStage
@@ -22,6 +21,7 @@ from rapid.display.images.routes import PipelineName
 from rapid.display.live.single_flight import SingleFlightCache
 from rapid.documents import NoExtraFieldsModel
 from rapid.errors import NotFoundError, RawError
+from rapid.image_files.fits_header import scan
 from rapid.outside.arrival.source import read_raw
 
 FITS_CARD_BYTES, FITS_BLOCK_BYTES = 80, 2880

@@ -7,9 +7,9 @@ from payloads.isr.assemble import assemble, detector_variant_for_raw
 from payloads.plugin import Frame
 from payloads.raw.segments import SegmentReader, Segments, UndecodedSegments
 from rapid.definitions.camera.models import Amp, Box
-from rapid.definitions.exposure.fits_header import scan
 from rapid.display.images.models import SegmentArea
 from rapid.errors import PayloadError
+from rapid.image_files.fits_header import scan
 
 
 def read_raw_image(frame: Frame, *, has_overscans: bool) -> tuple[NDArray[np.float32], list[SegmentArea]]:

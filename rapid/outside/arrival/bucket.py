@@ -18,11 +18,11 @@ from datetime import UTC
 import structlog
 
 from rapid.definitions.camera.models import Camera
-from rapid.definitions.exposure.byte_ranges import CHUNK_BYTES, Content, FileRanges
 from rapid.definitions.exposure.common_keys import has_rubin_headers
 from rapid.definitions.exposure.detector_files import split_uri
-from rapid.definitions.exposure.scratch_files import MAX_HELD_BYTES
 from rapid.errors import NotFoundError, RawError, SharedBeginError, StoreError, UnsupportedFormatError
+from rapid.image_files.byte_ranges import CHUNK_BYTES, Content, FileRanges
+from rapid.image_files.scratch_files import MAX_HELD_BYTES
 from rapid.outside.arrival.bucket_listing import (
     ALL_DAYS,
     ListedObject,

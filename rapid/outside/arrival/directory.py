@@ -35,11 +35,11 @@ from rapid.base.runtime.iterables import drop_repeats
 from rapid.base.runtime.progress import Stage, StageProgress
 from rapid.base.runtime.tasks import cancel
 from rapid.definitions.camera.models import Camera
-from rapid.definitions.exposure.byte_ranges import FileRanges
 from rapid.definitions.exposure.detector_files import split_uri
 from rapid.definitions.exposure.ignored_folders import is_ignored_folder
-from rapid.definitions.exposure.scratch_files import MAX_HELD_BYTES
 from rapid.errors import ConfigurationError, NotFoundError, Retry, SharedBeginError, Store, StoreError
+from rapid.image_files.byte_ranges import FileRanges
+from rapid.image_files.scratch_files import MAX_HELD_BYTES
 from rapid.outside.arrival.decide import FileAction, FileKind, FileState, SettleTimes, classify_file, decide_file
 from rapid.outside.arrival.exposure_numbers import EnqueuedRawsReader, SequenceNumberAssigner
 from rapid.outside.arrival.finder import ListingIntervals, RawFileFinder

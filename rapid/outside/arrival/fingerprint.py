@@ -7,9 +7,9 @@ from dataclasses import dataclass, field
 from datetime import datetime
 from hashlib import blake2b
 
-from rapid.definitions.exposure.fits_header import Hdu
 from rapid.definitions.exposure.models import ExposureInfo
 from rapid.definitions.exposure.starts import is_same_start
+from rapid.image_files.fits_header import Hdu
 
 N_PIXEL_SAMPLES = 16
 SAMPLE_BYTES = 8 * 1024

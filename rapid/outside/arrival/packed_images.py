@@ -6,8 +6,8 @@ from typing import Any
 
 import structlog
 
-from rapid.definitions.exposure.byte_ranges import ByteRanges, ContentFile
-from rapid.definitions.exposure.fits_header import Hdu
+from rapid.image_files.byte_ranges import ByteRanges, ContentFile
+from rapid.image_files.fits_header import Hdu
 from rapid.outside.arrival.fingerprint import sample_pixels
 
 log = structlog.get_logger()

@@ -16,22 +16,8 @@ from rapid.base.runtime.guard import PluginError
 from rapid.base.text.json_text import JsonLimitError, describe_json_error, load_json
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.camera.store import load_camera
-from rapid.definitions.exposure.byte_ranges import ByteRanges
-from rapid.definitions.exposure.card_parsing import check_image_size
 from rapid.definitions.exposure.common_keys import has_rubin_headers
-from rapid.definitions.exposure.compressed_files import (
-    MAX_DECOMPRESSED_BYTES,
-    XISF_SIGNATURE,
-    is_compressed,
-)
 from rapid.definitions.exposure.detector_files import stand_in_uri
-from rapid.definitions.exposure.fits_header import (
-    BLOCK_BYTES,
-    Hdu,
-    find_first_extension,
-    find_last_extension,
-    open_ranges,
-)
 from rapid.definitions.exposure.formats import FITS, choose_format, read_guarded
 from rapid.definitions.exposure.naming import parse_expected_sensors
 from rapid.definitions.exposure.processed_files import count_processing_indications
@@ -51,6 +37,20 @@ from rapid.outside.arrival.fingerprint import (
     has_unwritten_pixels,
     is_unsigned,
     sample_pixels,
+)
+from rapid.image_files.byte_ranges import ByteRanges
+from rapid.image_files.card_parsing import check_image_size
+from rapid.image_files.compressed_files import (
+    MAX_DECOMPRESSED_BYTES,
+    XISF_SIGNATURE,
+    is_compressed,
+)
+from rapid.image_files.fits_header import (
+    BLOCK_BYTES,
+    Hdu,
+    find_first_extension,
+    find_last_extension,
+    open_ranges,
 )
 from rapid.outside.arrival.models import RawHeader
 from rapid.outside.arrival.packed_images import sample_unpacked_pixels

@@ -17,7 +17,6 @@ from pathlib import Path
 from rapid.base.runtime.plugins import find_source_name
 from rapid.base.text.locations import split_locations
 from rapid.definitions.camera.models import Camera
-from rapid.definitions.exposure.byte_ranges import Content, compute_checksum
 from rapid.definitions.exposure.common_keys import has_rubin_headers
 from rapid.definitions.exposure.detector_files import extract_file_name, split_uri
 from rapid.definitions.exposure.formats import parse_name
@@ -26,6 +25,7 @@ from rapid.definitions.exposure.starts import is_same_start
 from rapid.definitions.exposure.times import as_utc
 from rapid.definitions.pipeline.store import reads_guider_files
 from rapid.errors import NotFoundError, RawError, RefusedError
+from rapid.image_files.byte_ranges import Content, compute_checksum
 from rapid.outside.arrival.bucket import has_object
 from rapid.outside.arrival.compressed_copies import compressed_uris, uncompressed_uri
 from rapid.outside.arrival.decide import FileKind, classify_file

@@ -13,10 +13,10 @@ from dataclasses import dataclass, field
 
 from rapid.base.runtime.lru_cache import LruCache
 from rapid.definitions.camera.models import Camera, Detector
-from rapid.definitions.exposure.fits_cards import BLOCK_BYTES
 from rapid.definitions.exposure.models import DETECTOR_VALUES
 from rapid.definitions.exposure.naming import parse_raw_name
 from rapid.errors import RapidError
+from rapid.image_files.fits_cards import BLOCK_BYTES
 from rapid.outside.arrival.models import RawHeader, RawVersion
 from rapid.outside.arrival.range_reader import MIN_SIZE_FRACTION
 from rapid.stores.products.s3 import S3_ERRORS

@@ -9,9 +9,9 @@ from typing import Any, Protocol
 
 from rapid.base.text.locations import split_locations
 from rapid.definitions.camera.models import Camera
-from rapid.definitions.exposure.byte_ranges import Content
 from rapid.definitions.exposure.detector_files import extract_hdus, split_uri
 from rapid.errors import HeaderError, NotFoundError
+from rapid.image_files.byte_ranges import Content
 from rapid.outside.arrival.bucket import BucketSource, notify_buckets, open_object
 from rapid.outside.arrival.compressed_copies import compressed_uris
 from rapid.outside.arrival.decide import SettleTimes

@@ -27,8 +27,8 @@ from numpy.typing import NDArray
 
 from payloads.calib_packing import PackedCalib, pack_calib
 from payloads.calib_pixels import VARIANCE_BLOCK_PX, BlockPixels, CalibPixels
-from rapid.definitions.exposure import fits_cards
-from rapid.definitions.exposure.fits_header import FitsStructure, Hdu
+from rapid.image_files import fits_cards
+from rapid.image_files.fits_header import FitsStructure, Hdu
 from rapid.stores.results.headers import add_provenance
 from rapid.stores.results.models import Provenance
 

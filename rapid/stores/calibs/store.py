@@ -28,10 +28,10 @@ from rapid.base.runtime.lru_cache import LruCache
 from rapid.definitions.calib_admission import COMPARED_KINDS, Admission
 from rapid.definitions.calib_kinds import CALIB_KINDS
 from rapid.definitions.exposure.calib_conditions import CalibConditions
-from rapid.definitions.exposure.fits_header import FitsStructure, scan
 from rapid.definitions.exposure.models import ExposureInfo
 from rapid.definitions.exposure.times import as_utc
 from rapid.errors import ConfigurationError, NotFoundError, RawError, StoreError
+from rapid.image_files.fits_header import FitsStructure, scan
 from rapid.stores.calibs.checksum import CALIB_FILE, mark_verified, verify_checksum
 from rapid.stores.calibs.chooser import CalibChooser
 from rapid.stores.calibs.decide import find_in_use

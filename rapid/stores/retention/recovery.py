@@ -16,10 +16,10 @@ from rapid.base.runtime.clock import utc_now
 from rapid.base.runtime.mappings import drop_keys
 from rapid.base.text.checksums import sha256_hex
 from rapid.base.text.validation_errors import format_first_error
-from rapid.definitions.exposure.fits_header import scan
 from rapid.definitions.metrics import metric_catalogue
 from rapid.definitions.pipeline.models import AFTERBURNER_SUFFIX
 from rapid.errors import BadRecordError, NotFoundError, RawError
+from rapid.image_files.fits_header import scan
 from rapid.stores.calibs.store import make_calib_id
 from rapid.stores.products.directory import DirectoryStore
 from rapid.stores.products.naming import summary_key

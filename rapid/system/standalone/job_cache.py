@@ -13,7 +13,6 @@ import structlog
 from pydantic import Field
 
 from rapid.definitions.calib_kinds import CALIB_KINDS
-from rapid.definitions.exposure.byte_ranges import compute_crc32
 from rapid.definitions.exposure.detector_files import split_uri
 from rapid.definitions.exposure.ids import exposure_id_to_day_obs, exposure_id_to_seq_num
 from rapid.definitions.exposure.models import ImageType
@@ -21,6 +20,7 @@ from rapid.definitions.exposure.naming import split_stand_in_uri
 from rapid.definitions.exposure.stored_metadata import StoredMetadata
 from rapid.documents import NoExtraFieldsModel
 from rapid.errors import RapidError
+from rapid.image_files.byte_ranges import compute_crc32
 from rapid.job_queue.models import BatchSpec
 from rapid.outside.arrival.source import open_raw
 from rapid.stores.calibs.chooser import CalibChooser

@@ -6,7 +6,7 @@ import zlib
 
 import numpy as np
 
-from rapid.definitions.exposure.compressed_files import XISF_SIGNATURE
+from rapid.image_files.compressed_files import XISF_SIGNATURE
 
 PIXELS = np.random.default_rng(0).poisson(900, (20, 30)).astype("<u2")
 DATA = PIXELS.tobytes()

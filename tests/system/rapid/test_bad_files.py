@@ -14,7 +14,7 @@ from pathlib import Path
 import httpx
 import pytest
 
-from rapid.definitions.exposure.fits_header import scan
+from rapid.image_files.fits_header import scan
 from rapid.ingest.store import get_announced
 from rapid.job_queue.client import JobQueue
 from rapid.system.settings import make_settings

@@ -144,7 +144,7 @@ def test_kept_pixels_are_the_raws_themselves(recorded, mini_camera, empty_folder
     regenerated = RawRegenerator(read_recording(tmp_path / "night"), compress=False).raw(FIRST, "R22_S11")
     raw = next((empty_folder / "raws").rglob(f"*{FIRST % 100_000:06d}_R22_S11.fits"))
     from payloads.raw.segments import SegmentReader
-    from rapid.definitions.exposure.fits_header import scan
+    from rapid.image_files.fits_header import scan
 
     detector = mini_camera.by_name["R22_S11"]
     original = SegmentReader().read(scan(raw.read_bytes()), detector).pixels.copy()

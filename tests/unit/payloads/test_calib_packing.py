@@ -12,7 +12,7 @@ from payloads.calib_packing import pack_calib
 from payloads.calib_pixels import CalibPixels
 from payloads.isr.calib_rows import make_calib_rows, read_calib_row
 from payloads.plugin import CalibPlane
-from rapid.definitions.exposure.fits_header import scan
+from rapid.image_files.fits_header import scan
 from rapid.stores.calibs.file import CalibMetadata, view_calib, write_calib
 
 SHAPE = (300, 410)

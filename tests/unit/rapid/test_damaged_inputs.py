@@ -7,10 +7,10 @@ import zlib
 import pytest
 
 from rapid.base.text.site_files import read_json, read_yaml
-from rapid.definitions.exposure.fits_cards import BLOCK_BYTES, header
-from rapid.definitions.exposure.fits_header import scan
 from rapid.definitions.exposure.reader import read_info
 from rapid.errors import ConfigurationError, RawError
+from rapid.image_files.fits_cards import BLOCK_BYTES, header
+from rapid.image_files.fits_header import scan
 from rapid.system.importing.account import RowAccount
 from rapid.system.importing.cameras import CameraChooser
 from rapid.system.importing.files import open_table

@@ -13,11 +13,11 @@ from astropy.io import fits
 from payloads.raw.segments import SegmentReader
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.exposure.detector_files import extract_hdus, split_uri
-from rapid.definitions.exposure.fits_header import scan
 from rapid.definitions.exposure.naming import parse_expected_sensors
 from rapid.definitions.exposure.reader import read_info, read_parts
 from rapid.definitions.pipeline.store import load_pipeline
 from rapid.errors import ConfigurationError
+from rapid.image_files.fits_header import scan
 from rapid.outside.arrival.segment_count import check_segments
 from rapid.worker.run import PipelineRunner, RawInput
 from replay.recording.kept_pixels import encode_rice

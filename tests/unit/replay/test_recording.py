@@ -7,8 +7,8 @@ from pathlib import Path
 import numpy as np
 import pytest
 
-from rapid.definitions.exposure.fits_header import scan
 from rapid.errors import ConfigurationError
+from rapid.image_files.fits_header import scan
 from replay.playing.player import make_steps
 from replay.recording.events import ControlEvent, NoteEvent, RawsEvent
 from replay.recording.files import read_recording, write_recording

@@ -18,7 +18,7 @@ from photutils.detection import DAOStarFinder
 from payloads.isr.payload import Isr, IsrConfig
 from payloads.quality.sky import detect_sources, measure_sky
 from payloads.raw.segments import SegmentReader
-from rapid.definitions.exposure.fits_header import scan
+from rapid.image_files.fits_header import scan
 from rapid.worker.run import RawInput, make_frame
 from tests.support.truth.observatory import FILTER, Calibs
 

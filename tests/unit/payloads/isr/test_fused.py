@@ -16,8 +16,8 @@ from payloads.isr.steps import run_steps
 from payloads.plugin import CalibPlane
 from payloads.raw.segments import UndecodedSegments
 from rapid.definitions.camera.store import load_camera
-from rapid.definitions.exposure.fits_header import scan
 from rapid.errors import CorruptRawError, PayloadError
+from rapid.image_files.fits_header import scan
 from tests.support.pixels.amp_raws import DictCalibs, detector, expose, make_raw_frame, raw_bytes
 from tests.support.pixels.isr_steps_and_kernels import make_faulty_counts, make_inputs_with_all_corrections
 

@@ -8,7 +8,7 @@ import pytest
 from astropy.io import fits
 
 from payloads.raw.camera_samples import choose_samples
-from rapid.definitions.exposure.fits_header import scan
+from rapid.image_files.fits_header import scan
 
 
 def make_sample(name, side, **cards):

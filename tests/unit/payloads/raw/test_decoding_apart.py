@@ -11,8 +11,8 @@ from astropy.io import fits
 from payloads.raw.apart import DecoderProcess
 from payloads.raw.pixels import decode_image, image_shape
 from payloads.raw.rice_hdu import padded_file_buffer
-from rapid.definitions.exposure.fits_header import scan
 from rapid.errors import CorruptRawError
+from rapid.image_files.fits_header import scan
 from tests.support.waiting import TIMEOUT_S
 
 pytestmark = pytest.mark.slow("starts decoder processes")

@@ -8,8 +8,8 @@ import pytest
 from astropy.io import fits
 
 from payloads.raw.pixels import read_pixels
-from rapid.definitions.exposure.card_parsing import parse_card
-from rapid.definitions.exposure.fits_header import scan
+from rapid.image_files.card_parsing import parse_card
+from rapid.image_files.fits_header import scan
 
 COUNTS = np.random.default_rng(0).integers(0, 65536, (12, 2)).repeat(10, axis=1)
 """Counts in runs, because CFITSIO overruns its buffer if PLIO makes a row longer."""

@@ -11,9 +11,9 @@ from scipy.ndimage import gaussian_filter
 
 from payloads.raw.pixels import read_pixels
 from payloads.raw.planes import count_planes, keep_measured_plane
-from rapid.definitions.exposure.byte_ranges import FileRanges
-from rapid.definitions.exposure.compressed_files import open_content
-from rapid.definitions.exposure.fits_header import scan
+from rapid.image_files.byte_ranges import FileRanges
+from rapid.image_files.compressed_files import open_content
+from rapid.image_files.fits_header import scan
 
 N_PLANES, MIDDLE = 21, 10
 

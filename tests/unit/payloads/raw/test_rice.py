@@ -12,8 +12,8 @@ from payloads.raw import rice
 from payloads.raw.rice_hdu import find_rice_tiles, padded_file_buffer
 from payloads.raw.rice_lanes import decode_lanes
 from payloads.vectors import N_LANES
-from rapid.definitions.exposure.fits_header import scan
 from rapid.errors import CorruptRawError
+from rapid.image_files.fits_header import scan
 
 
 def make_compressed_fits(image, **options):

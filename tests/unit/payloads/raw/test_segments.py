@@ -6,9 +6,9 @@ from astropy.io import fits
 
 from payloads.raw.segments import SegmentReader, parse_section
 from rapid.definitions.camera.store import load_camera
-from rapid.definitions.exposure.fits_header import scan
 from rapid.definitions.exposure.reader import read_info
 from rapid.errors import CorruptRawError, RawError
+from rapid.image_files.fits_header import scan
 from tests.support import paths
 from tests.support.pixels.amp_raws import detector, expose, raw_bytes
 

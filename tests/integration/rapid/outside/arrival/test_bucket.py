@@ -13,10 +13,10 @@ from fastapi import FastAPI
 from httpx import ASGITransport
 
 from rapid.base.runtime.tasks import background_tasks
-from rapid.definitions.exposure.byte_ranges import FileRanges
 from rapid.errors import ConfigurationError, NotFoundError, StoreError
 from rapid.head.services.notifications import ForwardedNotifications, forward_to_leader
 from rapid.head.services.protocol import LeaderContext, ServiceSettings
+from rapid.image_files.byte_ranges import FileRanges
 from rapid.job_queue.client import AsyncJobQueue
 from rapid.outside.arrival.bucket import BucketSource
 from rapid.outside.arrival.bucket_listing import ListedObject, list_all_objects, list_newest_objects

@@ -9,10 +9,10 @@ from payloads.raw.segments import SegmentReader
 from rapid.cli.camera.new import explain_read_failure, write_new_camera
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.exposure.detector_files import split_uri
-from rapid.definitions.exposure.fits_header import scan
 from rapid.definitions.exposure.naming import parse_raw_name
 from rapid.definitions.exposure.reader import read_info
 from rapid.errors import NotFitsError
+from rapid.image_files.fits_header import scan
 
 N, SCAN = 24, 8
 TRUTH = np.add.outer(np.arange(2 * N), 3 * np.arange(2 * N)) + 500.0

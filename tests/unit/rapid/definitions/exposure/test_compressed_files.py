@@ -8,10 +8,10 @@ import tracemalloc
 import numpy as np
 import pytest
 
-from rapid.definitions.exposure import compressed_files
-from rapid.definitions.exposure.byte_ranges import ByteRanges
-from rapid.definitions.exposure.compressed_files import DecompressedRanges, decompress_if_needed, open_content
 from rapid.errors import CorruptRawError
+from rapid.image_files import compressed_files
+from rapid.image_files.byte_ranges import ByteRanges
+from rapid.image_files.compressed_files import DecompressedRanges, decompress_if_needed, open_content
 
 CONTENT = np.random.default_rng(5).integers(0, 50, 300_000, np.uint8).tobytes()
 COMPRESSORS = {"gzip": gzip.compress, "bzip2": bz2.compress, "xz": lzma.compress}

@@ -10,9 +10,9 @@ from payloads.raw.segments import SegmentReader
 from rapid.cli.camera.new import write_new_camera
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.exposure.detector_files import extract_hdus, find_detector_hdus, name_exposure_files
-from rapid.definitions.exposure.fits_header import scan
 from rapid.definitions.exposure.reader import read_info, read_parts
 from rapid.errors import CorruptRawError, UnlikeCameraError
+from rapid.image_files.fits_header import scan
 from rapid.outside.arrival.directory import DirectorySource
 from rapid.outside.arrival.source import read_raw
 from tests.support.definitions.mosaics import write_mosaic

@@ -9,10 +9,10 @@ from astropy.io import fits
 from hypothesis import example, given, settings
 from hypothesis import strategies as st
 
-from rapid.definitions.exposure import card_parsing, compressed_files, fits_header
-from rapid.definitions.exposure.fits_header import scan
 from rapid.definitions.exposure.reader import read_info
 from rapid.errors import CorruptRawError, EmptyRawError, NotFitsError, RapidError, RawError, TruncatedRawError
+from rapid.image_files import card_parsing, compressed_files, fits_header
+from rapid.image_files.fits_header import scan
 from tests.support import paths
 from tests.support.definitions.raw_headers import BLOCK, header_bytes, lsstcam_header, raw_bytes
 

@@ -3,10 +3,10 @@
 import pytest
 
 from rapid.cli.camera.new import infer_camera
-from rapid.definitions.exposure.card_parsing import parse_cards
 from rapid.definitions.exposure.header_values import HeaderValues
 from rapid.definitions.exposure.processed_files import list_applied_calibs
 from rapid.definitions.exposure.translate import translate
+from rapid.image_files.card_parsing import parse_cards
 from tests.support.small_cameras import write_small_camera
 
 

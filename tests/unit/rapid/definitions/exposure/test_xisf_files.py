@@ -10,9 +10,9 @@ import pytest
 from astropy.io import fits
 from xisf import XISF
 
-from rapid.definitions.exposure.fits_header import scan
-from rapid.definitions.exposure.xisf_files import XisfAsFits
 from rapid.errors import CorruptRawError, NotFitsError, TruncatedRawError
+from rapid.image_files.fits_header import scan
+from rapid.image_files.xisf_files import XisfAsFits
 from tests.support.definitions.xisf_files import (
     DATA,
     FORMS,
@@ -149,7 +149,7 @@ def test_names_keep_their_letters(name):
 @pytest.mark.parametrize("max_held_bytes", [0, 1 << 20])
 @pytest.mark.parametrize("storage", ["Planar", "Normal"])
 def test_any_range_of_a_shuffled_colour_image_is_that_of_the_whole(monkeypatch, storage, max_held_bytes):
-    monkeypatch.setattr("rapid.definitions.exposure.xisf_blocks.MAX_HELD_BYTES", max_held_bytes)
+    monkeypatch.setattr("rapid.image_files.xisf_blocks.MAX_HELD_BYTES", max_held_bytes)
     samples = (RGB if storage == "Planar" else RGB.transpose(1, 2, 0)).astype("<u8").tobytes()
     shuffled = zlib.compress(np.frombuffer(samples, "u1").reshape(-1, 8).T.tobytes())
     attributes = {"geometry": "30:20:3", "colorSpace": "RGB", "sampleFormat": "UInt64", "pixelStorage": storage}

@@ -3,8 +3,8 @@
 import pytest
 
 from rapid.definitions.camera.store import load_camera
-from rapid.definitions.exposure.fits_header import BLOCK_BYTES, scan
 from rapid.errors import CorruptRawError, NotFitsError, TruncatedRawError
+from rapid.image_files.fits_header import BLOCK_BYTES, scan
 from rapid.outside.arrival.range_reader import RangedBytes, read_header_from_ends, read_raw_header
 from replay.simulated.fits_writer import conditions_hdu
 from tests.support.raws import make_raw, raw_name

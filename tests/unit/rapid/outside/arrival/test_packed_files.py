@@ -10,9 +10,9 @@ from astropy.io import fits
 from xisf import XISF
 
 from rapid.cli.camera.new import infer_camera, scan_headers
-from rapid.definitions.exposure import compressed_files, xisf_blocks
-from rapid.definitions.exposure.fits_header import open_ranges, scan
 from rapid.errors import CorruptRawError, TruncatedRawError
+from rapid.image_files import compressed_files, xisf_blocks
+from rapid.image_files.fits_header import open_ranges, scan
 from rapid.outside.arrival.decide import FileKind
 from rapid.outside.arrival.inspect_file import inspect_file
 from rapid.system.standalone.exposures import DUPLICATE, read_exposures

@@ -7,11 +7,11 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 
 from rapid.definitions.camera.store import load_camera
-from rapid.definitions.exposure.fits_cards import BLOCK_BYTES
 from rapid.definitions.exposure.naming import raw_key
 from rapid.definitions.exposure.translate import translate
 from rapid.errors import TruncatedRawError
 from rapid.head.header_vote import HeaderVote
+from rapid.image_files.fits_cards import BLOCK_BYTES
 from rapid.outside.arrival.models import RawHeader, RawVersion
 from rapid.outside.arrival.shared_headers import N_SAMPLES, SharedHeaders
 from tests.support.waiting import TIMEOUT_S

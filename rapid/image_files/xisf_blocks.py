@@ -13,7 +13,8 @@ from xml.etree.ElementTree import Element
 
 import numpy as np
 
-from rapid.definitions.exposure.byte_ranges import (
+from rapid.errors import CorruptRawError, NotFitsError, RapidError, TruncatedRawError
+from rapid.image_files.byte_ranges import (
     CHUNK_BYTES,
     ByteRanges,
     Content,
@@ -22,13 +23,12 @@ from rapid.definitions.exposure.byte_ranges import (
     compute_checksum,
     iter_chunks,
 )
-from rapid.definitions.exposure.scratch_files import (
+from rapid.image_files.scratch_files import (
     MAX_HELD_BYTES,
     keep_scratch_file,
     make_scratch_buffer,
     open_scratch_file,
 )
-from rapid.errors import CorruptRawError, NotFitsError, RapidError, TruncatedRawError
 
 MAX_SUBBLOCKS = 4096
 """Maximum number of separately compressed parts of a block. Programs split only blocks of gigabytes."""

@@ -17,11 +17,11 @@ from xml.parsers import expat
 import numpy as np
 from numpy.typing import NDArray
 
-from rapid.definitions.exposure.byte_ranges import CHUNK_BYTES, ByteRanges, Content
-from rapid.definitions.exposure.card_parsing import INTEGRATED_IMAGES_KEY, check_image_size, parse_history, parse_value
-from rapid.definitions.exposure.fits_cards import BLOCK_BYTES, CardValue, header
-from rapid.definitions.exposure.xisf_blocks import open_block
 from rapid.errors import CorruptRawError, NotFitsError, TruncatedRawError
+from rapid.image_files.byte_ranges import CHUNK_BYTES, ByteRanges, Content
+from rapid.image_files.card_parsing import INTEGRATED_IMAGES_KEY, check_image_size, parse_history, parse_value
+from rapid.image_files.fits_cards import BLOCK_BYTES, CardValue, header
+from rapid.image_files.xisf_blocks import open_block
 
 HEADER_OFFSET = 16
 MAX_HEADER_BYTES = 1 << 25

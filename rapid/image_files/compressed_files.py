@@ -13,9 +13,9 @@ from collections.abc import Callable, Iterator
 from functools import lru_cache
 from typing import Any
 
-from rapid.definitions.exposure.byte_ranges import ByteRanges, Content
-from rapid.definitions.exposure.scratch_files import MAX_HELD_BYTES, keep_scratch_file, open_scratch_file
 from rapid.errors import CorruptRawError, TruncatedRawError
+from rapid.image_files.byte_ranges import ByteRanges, Content
+from rapid.image_files.scratch_files import MAX_HELD_BYTES, keep_scratch_file, open_scratch_file
 
 XISF_SIGNATURE = b"XISF0100"
 MAX_DECOMPRESSED_BYTES = 1 << 31
@@ -148,7 +148,7 @@ def open_content(data: Content, *, max_held_bytes: int = MAX_HELD_BYTES) -> Cont
     if not is_compressed(data):
         return data
     if data[: len(XISF_SIGNATURE)] == XISF_SIGNATURE:
-        from rapid.definitions.exposure.xisf_files import XisfAsFits  # deferred, because it loads numpy
+        from rapid.image_files.xisf_files import XisfAsFits  # deferred, because it loads numpy
 
         return XisfAsFits(data, max_bytes=MAX_DECOMPRESSED_BYTES)
 

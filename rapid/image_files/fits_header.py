@@ -14,9 +14,10 @@ from itertools import chain
 from math import prod
 from typing import Any
 
-from rapid.definitions.exposure.byte_ranges import Content
-from rapid.definitions.exposure.card_parsing import check_image_size, is_end, parse_card, parse_cards
-from rapid.definitions.exposure.compressed_files import (
+from rapid.errors import CorruptRawError, EmptyRawError, NotFitsError, TruncatedRawError
+from rapid.image_files.byte_ranges import Content
+from rapid.image_files.card_parsing import check_image_size, is_end, parse_card, parse_cards
+from rapid.image_files.compressed_files import (
     MAX_DECOMPRESSED_BYTES,
     decompress_beginning,
     decompress_if_needed,
@@ -25,7 +26,6 @@ from rapid.definitions.exposure.compressed_files import (
     open_decompressed_ranges,
     read_gzip_size,
 )
-from rapid.errors import CorruptRawError, EmptyRawError, NotFitsError, TruncatedRawError
 
 BLOCK_BYTES = 2880
 CARD_BYTES = 80

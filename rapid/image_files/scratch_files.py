@@ -6,7 +6,7 @@ import tempfile
 from typing import IO
 
 from rapid.base.runtime.scratch import find_scratch_folder
-from rapid.definitions.exposure.byte_ranges import CHUNK_BYTES, FileRanges
+from rapid.image_files.byte_ranges import CHUNK_BYTES, FileRanges
 
 MAX_HELD_BYTES = 1 << 27
 """Size above which the content of a file is read in ranges instead of being held in memory."""
