@@ -56,7 +56,7 @@ def make_rollup(
     missing
         Number of detectors without a result, by reason; the most frequent reasons first.
     """
-    begins = sorted(str(begin) for exposure in night.exposures if (begin := exposure.info.get("begin")) is not None)
+    begins = sorted(filter(None, (exposure.metadata.begin_text for exposure in night.exposures)))
     values = {
         name: [value for samples in night.get_values_by_filter(name).values() for value in samples]
         for name in get_reported_metrics()

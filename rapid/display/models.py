@@ -16,6 +16,7 @@ from rapid.coordination.verdicts.last_image import LastImage
 from rapid.display.current_headline import ShownVerdict
 from rapid.display.headline import Headline, HeadlineStatus
 from rapid.documents import NoExtraFieldsModel
+from rapid.stores.results.columns import Column, ExposureColumns
 from rapid.stores.results.models import DetectorResult, DetectorState, ExposureSummary, QuarantineRecord, Scalar
 
 
@@ -68,7 +69,7 @@ class CheckedValue(NoExtraFieldsModel):
     )
 
 
-class ExposureRow(NoExtraFieldsModel):
+class ExposureRow(ExposureColumns):
     """One exposure in the night's table."""
 
     exposure_id: int
@@ -81,23 +82,13 @@ class ExposureRow(NoExtraFieldsModel):
     is_sky: bool = Field(default=True, description="Whether it shows the sky and is not a calibration.")
     is_spectrum: bool = Field(default=False, description="Whether its pipeline measures a spectrum instead of stars.")
     is_for_focus: bool = Field(default=False, description="Whether its summary shows a focus sweep or a donut pair.")
-    physical_filter: str | None = None
-    object_name: str | None = None
-    file_name: str | None = Field(
-        default=None, description="File name of the raw; * replaces the detector if each has a file."
-    )
     is_single_file: bool = Field(default=False, description="Whether `file_name` is the exposure's only file.")
     is_undated: bool = Field(default=False, description="Whether its header has no usable start time.")
-    program: str | None = None
     target_keys: dict[str, str] = Field(
         default_factory=dict, description="For `object_name` and `program`: the key that all of its spellings share."
     )
     begin: datetime | None = Field(default=None, description="Start of the exposure, TAI.")
     end: datetime | None = Field(default=None, description="End of the exposure, TAI.")
-    exposure_time_s: float | None = None
-    airmass: float | None = None
-    azimuth_deg: float | None = None
-    elevation_deg: float | None = None
     focus_z_mm: float | None = Field(default=None, description="Focus position in the header [mm].")
     zenith_deg: float | None = Field(
         default=None, description="Direction of the zenith in the focal plane, clockwise from +y; null if unknown."
@@ -392,6 +383,9 @@ class CameraView(NoExtraFieldsModel):
     columns: list[str] = Field(default_factory=list, description="Default columns of a night's table.")
     tiles: dict[str, list[DashboardTileView]] = Field(
         description="Dashboard tiles for on-sky and for calibration exposures."
+    )
+    exposure_columns: dict[str, Column] = Field(
+        default_factory=dict, description="Titles and formats of the plain fields of an exposure's row."
     )
     goals: dict[str, GoalView] = Field(default_factory=dict, description="The telescope's goals, by requirement.")
     cause_titles: dict[str, str] = Field(default_factory=dict, description="Titles of the kinds of causes.")

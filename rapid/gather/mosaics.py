@@ -76,7 +76,7 @@ def add_mosaics(
         binning // BINNING,
         array_pool,
     )
-    summary.timings["load_s"] = time.perf_counter() - start
+    summary.timings["load_s"] = load_s = time.perf_counter() - start
     if not images:
         return
 
@@ -103,7 +103,7 @@ def add_mosaics(
                 image, factor=flux.factors.get(detector, 1.0), out=image, cell_px=SKY_CELL_PX * BINNING // binning
             )
         draw("mosaic_calibrated", flux)
-    summary.timings["mosaic_s"] = time.perf_counter() - start - summary.timings["load_s"]
+    summary.timings["mosaic_s"] = time.perf_counter() - start - load_s
 
 
 def _load_binned(

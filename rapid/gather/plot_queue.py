@@ -28,7 +28,6 @@ from rapid.documents import from_attributes
 from rapid.errors import Retry, StoreError
 from rapid.gather.plot_messages import (
     PLOT_MODULE,
-    PLOTS_DURATION_KEY,
     NightTask,
     PlotProcessResponse,
     PlotProcessTask,
@@ -243,7 +242,7 @@ def _find_summaries_without_plots(results: ResultsStore, camera: str) -> list[Ex
     for day_obs in results.list_days(camera)[:2]:
         try:
             summaries = iter_summaries(results, camera, day_obs=day_obs)
-            missing += [compact_summary(summary) for summary in summaries if PLOTS_DURATION_KEY not in summary.timings]
+            missing += [compact_summary(summary) for summary in summaries if summary.durations.plots_s is None]
         except DamagedPageError as error:
             log.error("cannot search a night for summaries without plots", day_obs=day_obs, error=error.message)
     return sorted(missing, key=lambda summary: chronological_key(summary.exposure), reverse=True)

@@ -189,7 +189,7 @@ class Gatherer:
             now_ms = await self._job_queue.now_ms() - mosaics_ms  # the metrics are the delays of the verdict
             self._metrics.observe(
                 summary,
-                arrival_s=(now_ms - gather_job.posted_ms) / 1000 + float(summary.info.get("posted_after_s") or 0.0),
+                arrival_s=(now_ms - gather_job.posted_ms) / 1000 + (summary.metadata.posted_after_s or 0.0),
                 due_s=(now_ms - gather_job.due_ms) / 1000,
             )
             log.info(
@@ -200,7 +200,7 @@ class Gatherer:
                 reason=summary.reason.value,
                 n_finished=summary.n_finished,
                 n_expected=summary.n_expected,
-                total_s=summary.timings.get("total_s"),
+                total_s=summary.durations.total_s,
             )
         except LeaseLostError:
             self._metrics.leases_lost.inc()

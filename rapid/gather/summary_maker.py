@@ -19,6 +19,7 @@ from rapid.base.runtime.mappings import drop_keys
 from rapid.definitions.camera.readout_modes import camera_in_mode
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.exposure.models import ImageType
+from rapid.definitions.exposure.stored_timings import PENDING_S
 from rapid.definitions.pipeline.code import Code, name_focal_plane_stage
 from rapid.definitions.pipeline.models import AFTERBURNER_SUFFIX
 from rapid.errors import RapidError, Retry
@@ -181,7 +182,7 @@ class SummaryMaker:
         if summary.is_build or not self._draws_mosaics:
             return
         if is_slow_to_draw(summary) and not may_be_read:
-            summary.timings["mosaic_s"] = 0.0  # This marks them as pending.
+            summary.timings["mosaic_s"] = PENDING_S
             return
         with self._drawing_lock:  # one at a time, because the images of a whole focal plane are large
             add_mosaics(summary, detector_results, self._products, self._array_pool)

@@ -16,6 +16,7 @@ from rapid.definitions.camera.models import Camera, DetectorPurpose
 from rapid.definitions.camera.strips import measured_fraction
 from rapid.definitions.exposure.ids import chronological_key
 from rapid.definitions.exposure.models import ExposureInfo
+from rapid.definitions.exposure.stored_control import StoredControl
 from rapid.definitions.patterns import PatternError, VisitMode, choose_phase, is_guaranteed, parse_pattern
 from rapid.definitions.pipeline.models import Pipeline, PipelineRegistry
 from rapid.definitions.pipeline.store import choose_pipeline, load_pipeline
@@ -84,10 +85,11 @@ class ProcessingChooser:
         """Continue from the previous leader, with the pattern phase and shedding level of the newest exposure."""
         for key in await self._job_queue.recent(20):
             state = await self._job_queue.state(key)
-            if state is not None and "visit" in state.control:
-                self._n_exposures_seen = int(state.control["visit"]) + 1
-                self._shedder.level = int(state.control.get("shed_level", 0))
-                self._last_row_fraction = float(state.control.get("row_fraction", 1.0))
+            decisions = StoredControl({} if state is None else state.control)
+            if decisions.visit is not None:
+                self._n_exposures_seen = decisions.visit + 1
+                self._shedder.level = decisions.shed_level or 0
+                self._last_row_fraction = decisions.row_fraction or 1.0
                 return
 
     async def choose(

@@ -48,7 +48,7 @@ class ExposureToPost:
         return plan.expected - plan.excluded.keys() <= self.select_current(stored)
 
     def _has_current_summary(self, stored: StoredBatch) -> bool:
-        return stored.summary is not None and stored.summary.control.get(REVISION_KEY, 0) == self.changes.revision
+        return stored.summary is not None and stored.summary.decisions.raw_revision == self.changes.revision
 
     def make_spec(self, plan: BatchPlan, pipeline: Pipeline, stored: StoredBatch, *, min_version: int) -> BatchSpec:
         """Return a batch that repeats none of the stored work, except for raws that have changed."""

@@ -139,7 +139,7 @@ def judge_summary(
 
 def _add_own_limits(requirements: Requirements, summary: ExposureSummary) -> Requirements:
     """Return the requirements with the entries of the request for which a summary was made."""
-    return requirements.overridden_by(read_request_entries(summary.control.get("requirement_entries", ())))
+    return requirements.overridden_by(read_request_entries(summary.decisions.requirement_entries))
 
 
 def measure_features(

@@ -223,9 +223,7 @@ def read_handover(
         exclusions=_read_exclusions(ExclusionStore(results.engine), camera, day_obs, exposures, now=now),
         stops=_read_stops(NightStateStore(results.engine), camera, day_obs, exposures),
         patterns=_list_pattern_periods(exposures),
-        focus_position_mm=_last(
-            _measurements(sky_exposures, lambda summary: as_finite_float(summary.info.get("focus_z_mm")))
-        ),
+        focus_position_mm=_last(_measurements(sky_exposures, lambda summary: summary.metadata.focus_z_mm)),
         focus_offset_um=_last_metric(sorted_summaries, "wavefront_focus_offset_um", "star_focus_offset_um"),
         best_focus_mm=_last_metric(bracketed, "best_focus_mm") or best_focus,
         focuser_unit=focuser.unit_name if focuser else "mm",
@@ -333,12 +331,11 @@ def _last_metric(summaries: Sequence[ExposureSummary], *names: str) -> Measureme
 
 
 def _list_pattern_periods(exposures: Sequence[ExposureSummary]) -> list[PatternPeriod]:
-    # `control` is the control state under which an exposure was processed.
-    summaries_with_pattern = (summary for summary in exposures if summary.control.get("pattern"))
+    summaries_with_pattern = (summary for summary in exposures if summary.decisions.pattern)
     periods = [
         (pattern, list(group))
         for pattern, group in groupby(
-            summaries_with_pattern, lambda exposure_summary: str(exposure_summary.control["pattern"])
+            summaries_with_pattern, lambda exposure_summary: str(exposure_summary.decisions.pattern)
         )
     ]
     return [

@@ -179,7 +179,7 @@ def find_changed_control_states(versions: Iterable[ExposureSummary]) -> Iterator
     for summary in sorted(versions, key=lambda entry: (entry.exposure, entry.pipeline, entry.version)):
         if summary.run != PROMPT_RUN or summary.is_build:
             continue
-        if "version" not in summary.control:
+        if summary.decisions.version is None:
             yield f"{summary.exposure} {summary.pipeline}: its summary records no control state"
             continue
         first_control = first_controls.setdefault((summary.exposure, summary.pipeline), summary.control)

@@ -17,7 +17,6 @@ from rapid.job_queue.models import STEP_KEY, BatchKey, BatchState
 from rapid.stores.products.directory import DirectoryStore
 from rapid.stores.results.due_jobs import DueJobStore
 from rapid.stores.results.models import SETTLED, DetectorState, ExposureSummary
-from rapid.stores.results.raw_changes import REVISION_KEY
 from rapid.stores.results.store import ResultsStore
 from replay.checking.products import Interruption, ProductChecker
 from replay.recording.delivered import DeliveryLog
@@ -293,7 +292,7 @@ def find_unfinished_work(state: BatchState, delivered: Container[int]) -> Iterat
 def _find_version_problems(state: BatchState, summaries: list[ExposureSummary], *, may_shrink: bool) -> Iterator[str]:
     versions = [summary.version for summary in summaries]
     # The version that a gather has begun when a raw is replaced is never used again, so each revision may skip one.
-    if not summaries or versions[-1] - len(versions) > summaries[-1].control.get(REVISION_KEY, 0):
+    if not summaries or versions[-1] - len(versions) > summaries[-1].decisions.raw_revision:
         yield f"{state.key.id} has summaries of versions {versions}"
         return
     last = summaries[-1]

@@ -125,5 +125,5 @@ def _has_raced_a_request(night: Recording, summary: RecordedSummary) -> bool:
 def _is_guessed(summary: RecordedSummary) -> bool:
     """Return whether a recording calls CCDs deferred that its head never defers."""
     is_never_deferred = DetectorState.EXCLUDED in summary.not_finished or summary.image_type == ImageType.CWFS
-    is_partial = summary.control.get("pattern") != "all" or "shed_to" in summary.control
-    return "backlog" not in summary.control and is_never_deferred and is_partial
+    is_partial = summary.decisions.pattern != "all" or summary.decisions.shed_to is not None
+    return summary.decisions.backlog is None and is_never_deferred and is_partial

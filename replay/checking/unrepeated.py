@@ -58,7 +58,7 @@ def find_unrepeated(expected: Recording, actual: Recording, runs: ComparableRuns
     rechecked = set()
     for batch in recorded.keys() & replayed.keys():
         (then, old_calibs), (now, new_calibs) = recorded[batch], replayed[batch]
-        has_other_rows = then.control.get("row_fraction") != now.control.get("row_fraction")
+        has_other_rows = then.decisions.row_fraction != now.decisions.row_fraction
         other_calibs = {
             name for ccd in old_calibs.keys() & new_calibs.keys() for name in old_calibs[ccd] ^ new_calibs[ccd]
         }

@@ -31,7 +31,9 @@ def plan_shedding(night: Recording) -> dict[int, Mapping[str, Any]]:
     changes = [event.change for event in night.events if isinstance(event, ControlEvent)]
     if night.inputs is None and any("shedding" in change for change in changes):
         return {}
-    shed = {one.exposure: one.control for one in night.summaries if one.run == PROMPT and "shed_to" in one.control}
+    shed = {
+        one.exposure: one.control for one in night.summaries if one.run == PROMPT and one.decisions.shed_to is not None
+    }
 
     policies: dict[int, Mapping[str, Any]] = {}
     ladder = list(SheddingPolicy().ladder)

@@ -111,6 +111,6 @@ def _mark_if_not_repeatable(summary: RecordedSummary, overtaken: Collection[int]
         return summary
     if summary.exposure in overtaken:
         return summary.model_copy(update={"not_repeatable": "a calib was certified during the processing"})
-    if summary.control.get("row_fraction", 1.0) < 1:
+    if (summary.decisions.row_fraction or 1.0) < 1:
         return summary.model_copy(update={"not_repeatable": SHED_ROWS})
     return summary

@@ -276,7 +276,7 @@ def _find_control_event(
     camera: Camera, results: ResultsStore, summary_versions: Iterable[ExposureSummary], arrivals: CollectedNight
 ) -> ControlEvent | None:
     """Return the change that sets the control state of the exposure."""
-    control_versions = {summary.control.get("version") for summary in summary_versions if summary.control}
+    control_versions = {summary.decisions.version for summary in summary_versions if summary.control}
     first_ms = min(raw.at_s for raw in arrivals.raws) * 1000
     for record in ControlLog(results.engine).changes(camera.name, limit=QUERY_LIMIT):  # newest first
         # Without a summary that names the control version, use the last change before the first raw.

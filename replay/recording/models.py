@@ -13,6 +13,7 @@ from pydantic import AfterValidator, AwareDatetime, Field, field_validator, mode
 from payloads.verdict.verdict import Cause, Verdict
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.calib_trials import REFUSED_METRIC, parse_refusals
+from rapid.definitions.exposure.stored_control import StoredControl
 from rapid.definitions.exposure.times import as_utc
 from rapid.documents import FrozenModel
 from rapid.stores.results.models import Scalar
@@ -271,6 +272,11 @@ class RecordedSummary(FrozenModel):
     has_expired_details: bool = Field(
         default=False, description="Whether the cleanup had removed its amplifiers' values."
     )
+
+    @property
+    def decisions(self) -> StoredControl:
+        """Typed access to ``control``."""
+        return StoredControl(self.control)
 
     @property
     def has_raced_a_calib(self) -> bool:

@@ -229,7 +229,7 @@ class Recorder:
         yield max(changed_s.values()), datetime.now(UTC).timestamp()
         for exposure in exposures:
             for summary in self._results.summary_versions(self._camera.name, exposure):
-                at_s = changed_s.get(summary.control.get("version", 0))
+                at_s = changed_s.get(summary.decisions.version or 0)
                 if at_s is not None and summary.gathered_at is not None:
                     yield at_s, summary.gathered_at.timestamp()
 
@@ -258,9 +258,7 @@ class Recorder:
     def _make_control_events(self, begin_s: float, summaries: Iterable[RecordedSummary]) -> Iterator[NightEvent]:
         """Yield the changes of the control state during the night, preceded by one that sets its initial state."""
         # Raws may be older than the system that processed them.
-        first_version = min(
-            (summary.control["version"] for summary in summaries if "version" in summary.control), default=0
-        )
+        first_version = min((summary.decisions.version or 0 for summary in summaries), default=0)
         previous_state: Mapping[str, Any] = {}
         initial_event: ControlEvent | None = None
         for record in ControlLog(self._results.engine).changes(self._camera.name, limit=QUERY_LIMIT)[::-1]:

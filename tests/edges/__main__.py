@@ -27,7 +27,7 @@ ALL_TESTS = (END_TO_END_TEST, "tests/unit", "tests/system/rapid/test_small_night
 QUICK_TESTS = (
     END_TO_END_TEST, "tests/unit/rapid/client", "tests/unit/payloads/test_movie.py", "tests/unit/rapid/base/http/test_access.py",
     "tests/unit/rapid/test_config.py", "tests/unit/rapid/base/http/test_http_server.py", "tests/unit/rapid/job_queue/test_redis_errors.py",
-    "tests/unit/rapid/stores/trends/test_follow.py", "tests/unit/rapid/definitions/exposure/test_xisf_files.py",
+    "tests/unit/rapid/stores/trends/test_follow.py", "tests/unit/rapid/image_files/test_xisf_files.py",
 )  # fmt: skip
 """The end-to-end test, and unit tests of the libraries that it does not call."""
 

@@ -13,6 +13,7 @@ from rapid.definitions.camera.models import Camera
 from rapid.definitions.camera.readout_modes import camera_in_mode
 from rapid.definitions.exposure.models import ImageType
 from rapid.definitions.exposure.purpose import find_purpose
+from rapid.definitions.exposure.stored_control import StoredControl
 from rapid.definitions.exposure.stored_metadata import StoredMetadata
 from rapid.definitions.exposure.times import tai_to_utc
 
@@ -27,7 +28,7 @@ def read_setup(summary: SummaryLike, camera: Camera, rows: Sequence[DetectorLike
     zenith_factor = standardise_fwhm(1.0, airmass=header.airmass, band=band, physical_filter=header.physical_filter)
     monitor_seeing = header.seeing_arcsec
     x_min, x_max, y_min, y_max = _find_extent_mm(camera)
-    limits = {**(summary.info.get("requirements") or {}), **(summary.control.get("requirements") or {})}
+    limits = {**header.requirements, **StoredControl(summary.control).requirements}
     provenance = getattr(rows[0], "provenance", None) if rows else None
     has_coordinates = bool(header.ra_deg or header.dec_deg)  # Software without a mount writes zeros.
     is_in_sweep = summary.image_type == ImageType.FOCUS
@@ -37,7 +38,7 @@ def read_setup(summary: SummaryLike, camera: Camera, rows: Sequence[DetectorLike
         purpose=find_purpose(summary.image_type, summary.info),
         sweep_group=header.group_id if is_in_sweep else None,
         is_sweep_unfinished=is_in_sweep and header.is_group_unfinished,
-        is_said_closed=summary.info.get("can_see_sky") is False,
+        is_said_closed=header.is_dome_said_closed,
         begin=tai_to_utc(header.begin),
         exposure_time_s=header.exposure_time_s,
         physical_filter=header.physical_filter or "",
@@ -51,7 +52,7 @@ def read_setup(summary: SummaryLike, camera: Camera, rows: Sequence[DetectorLike
         ra_deg=header.ra_deg if has_coordinates else None,
         dec_deg=header.dec_deg if has_coordinates else None,
         airmass=header.airmass,
-        is_airmass_from_clock=bool(summary.info.get("is_airmass_from_clock")),
+        is_airmass_from_clock=header.is_airmass_from_clock,
         zenith_factor=zenith_factor or 1.0,
         monitor_arcsec=monitor_seeing / zenith_factor
         if monitor_seeing and zenith_factor and monitor_seeing > 0
@@ -59,7 +60,7 @@ def read_setup(summary: SummaryLike, camera: Camera, rows: Sequence[DetectorLike
         focus_position_mm=header.focus_z_mm,
         focuser_unit=camera.headers.focus and (camera.headers.focus.unit_name, camera.headers.focus.unit_mm),
         temperature_c=get_number(summary.info, "temperature_c"),
-        temperature_key=summary.info.get("temperature_key"),
+        temperature_key=header.temperature_key,
         pixel_arcsec=header.pixel_scale_arcsec or camera.pixel_scale_arcsec,
         unbinned_pixel_arcsec=unbinned_pixel_arcsec,
         gain=read_gain(rows, camera),

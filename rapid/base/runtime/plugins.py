@@ -56,7 +56,16 @@ def _read_entry_points(_search_path: tuple[Path, ...]) -> tuple[EntryPoint, ...]
     """Return the entry points of all installed packages. ``_search_path`` is only the cache key."""
     # Read all distributions. importlib.metadata.entry_points reads only the first of each name, so that metadata left
     # by a build in the working directory would hide the installed package.
-    return tuple(entry for distribution in distributions() for entry in distribution.entry_points)
+    entries = (entry for distribution in distributions() for entry in distribution.entry_points)
+    return tuple(entry for entry in entries if not _is_left_out(entry))
+
+
+def _is_left_out(entry: EntryPoint) -> bool:
+    """Return whether an entry point names one of our folders that this installation does without."""
+    parts = entry.value.partition(":")[0].split(".")
+    return (
+        parts[0] == "rapid" and len(parts) > 2 and not (Path(__file__).parents[2] / parts[1] / "__init__.py").exists()
+    )
 
 
 @lru_cache(maxsize=16)

@@ -27,14 +27,16 @@ from rapid.cli.judge.conclusion import conclude
 from rapid.cli.judge.nights import grade_judged
 from rapid.cli.output import print_csv, print_json, print_note
 from rapid.definitions.camera.models import Camera
+from rapid.stores.results.columns import NAMES_IN_JUDGE, read_columns
 from rapid.system.standalone.exposures import FileProblem
 from rapid.system.standalone.reporting import JudgedExposure
 
-COLUMNS = (
+_FIRST_COLUMNS = (
     "file", "grade", "fwhm_arcsec", "fwhm_px", "cause", "action", "cause_kind", "camera", "exposure_id", "begin",
     "image_type", "filter", "exposure_time_s", "n_files", "target", "ellipticity", "transparency", "begin_utc",
     "effective_time_s", "weight", "adds_depth",
 )  # fmt: skip
+COLUMNS = tuple(dict.fromkeys((*_FIRST_COLUMNS, *NAMES_IN_JUDGE.values())))
 """Columns of the CSV output, and the first fields of the JSON output."""
 
 ERROR_GRADE, SKIPPED_GRADE = "error", "skipped"
@@ -69,7 +71,9 @@ def describe_exposure(judged_exposure: JudgedExposure, *, has_pixel_scale: bool)
         " ".join(filter(None, [verdict.reason, *other_causes, untyped_note, *unchecked_notes])),
         judged_exposure.current,
     )
-    return {
+    plain = read_columns(summary.metadata, summary)
+    row: Row = dict.fromkeys(COLUMNS) | {column: plain[name] for name, column in NAMES_IN_JUDGE.items()}
+    return row | {
         "file": as_operand(judged_exposure.files[0]),
         "grade": judged_exposure.grade.value,
         "fwhm_arcsec": round(fwhm_arcsec, 3) if fwhm_arcsec and has_pixel_scale else None,
@@ -79,12 +83,9 @@ def describe_exposure(judged_exposure: JudgedExposure, *, has_pixel_scale: bool)
         "cause_kind": next((cause.kind.value for cause in verdict.causes_to_correct), None),
         "camera": summary.camera,
         "exposure_id": summary.exposure,
-        "begin": summary.info.get("begin"),
+        "begin": summary.metadata.begin_text,
         "image_type": summary.image_type,
-        "filter": summary.metadata.physical_filter,
-        "exposure_time_s": summary.metadata.exposure_time_s,
         "n_files": len(judged_exposure.files),
-        "target": summary.metadata.object_name,
         "ellipticity": ellipticity and round(ellipticity, 3),
         "transparency": transparency and round(transparency, 3),
         "begin_utc": start.isoformat(timespec="milliseconds") if (start := begin_utc(summary)) else None,

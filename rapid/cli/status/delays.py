@@ -24,8 +24,8 @@ def describe_delays(versions: Sequence[ExposureSummary], results: Sequence[Detec
     stamp = ArrivalStamp.from_info(summary.info)
     if stamp is None or summary.gathered_at is None:
         return
-    gathered_at, total_s = as_utc(summary.gathered_at), summary.timings.get("total_s", 0.0)
-    posted_after_s = float(summary.info.get("posted_after_s") or 0.0)
+    gathered_at, total_s = as_utc(summary.gathered_at), summary.durations.total_s or 0.0
+    posted_after_s = summary.metadata.posted_after_s or 0.0
     parts = {"the head": posted_after_s} | _name_steps(
         summary.timings, "in the gather", summary.timings.keys() - _LATER
     )

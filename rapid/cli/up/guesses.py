@@ -116,7 +116,7 @@ class GuessReporter:
         return event.kind in {EventKind.RAW_QUARANTINED, EventKind.SUMMARY_READY}
 
     def _add_exposure(self, name: str, metadata: StoredMetadata) -> None:
-        if guess := metadata.info.get("assumption"):
+        if guess := metadata.assumption:
             self._report_once(guess, "guessed", name, guess)
         if metadata.n_stacked:
             self._stacks[name] = metadata

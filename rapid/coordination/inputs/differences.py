@@ -20,7 +20,7 @@ from rapid.definitions.pipeline.store import find_pipeline_kind
 from rapid.definitions.pipeline_kinds import JobKind, PipelineKind
 from rapid.job_queue.models import BatchKey
 from rapid.stores.calibs.chooser import REGISTRATION_DELAY, CalibChooser
-from rapid.stores.exclusions.decide import AMPS_KEY, ExcludedComponents, masks_amps
+from rapid.stores.exclusions.decide import ExcludedComponents, masks_amps
 from rapid.stores.exclusions.store import ExclusionStore
 from rapid.stores.results.models import DetectorResult, DetectorState, ExposureSummary
 from rapid.stores.results.provenance import list_calib_ids
@@ -145,7 +145,7 @@ class StoredInputs:
         return changes.get(self.summary.exposure, RawChanges()).is_of_current_raw(self.results[detector])
 
     def _list_summarised_amps(self, detector_name: str) -> list[str]:
-        return sorted(self.summary.info.get(AMPS_KEY, {}).get(detector_name, ()))
+        return sorted(self.summary.metadata.excluded_amps.get(detector_name, ()))
 
     def _compare_amps(self, results: Collection[DetectorResult], excluded: ExcludedComponents) -> Iterator[Difference]:
         for result in results:

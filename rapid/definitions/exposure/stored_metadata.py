@@ -1,34 +1,22 @@
 """Typed access to the exposure metadata that is stored with jobs and results, in their field ``info``.
 
-That mapping is an `ExposureInfo` as JSON, in which any field may be missing. It stays a mapping, so that a document is
-written back as it was read. A value that is missing or has another type reads as None.
+That mapping is an `ExposureInfo` as JSON, in which any field may be missing.
 """
 
-import math
-from collections.abc import Callable, Mapping
+from collections.abc import Mapping
 from dataclasses import dataclass
-from typing import Any, Generic, TypeVar
 
 from rapid.definitions.camera.readout import Optics
+from rapid.definitions.exposure.stored_fields import (
+    StoredField,
+    StoredFields,
+    as_flag,
+    as_float,
+    as_integer,
+    as_mapping,
+    as_text,
+)
 from rapid.definitions.exposure.times import as_datetime
-
-T = TypeVar("T")
-
-
-def _as_text(value: object) -> str | None:
-    return value if isinstance(value, str) else None
-
-
-def _as_integer(value: object) -> int | None:
-    return value if isinstance(value, int) and not isinstance(value, bool) else None
-
-
-def _as_float(value: object) -> float | None:
-    return (
-        float(value)
-        if isinstance(value, int | float) and not isinstance(value, bool) and math.isfinite(value)
-        else None
-    )
 
 
 def _as_optics(value: object) -> Optics | None:
@@ -56,20 +44,7 @@ class HeaderConflict:
     message: str
 
 
-class _LazyField(Generic[T]):
-    """A descriptor that converts the key of its own name only on access, because most callers need just one field."""
-
-    def __init__(self, read: Callable[[object], T | None]) -> None:
-        self._read = read
-
-    def __set_name__(self, _owner: type, name: str) -> None:
-        self._name = name
-
-    def __get__(self, metadata: "StoredMetadata | None", _owner: type) -> T | None:
-        return None if metadata is None else self._read(metadata.info.get(self._name))
-
-
-class StoredMetadata:
+class StoredMetadata(StoredFields):
     """The stored metadata of an exposure, as attributes with the names, units and types of `ExposureInfo`.
 
     Examples
@@ -79,40 +54,58 @@ class StoredMetadata:
     (3, 30.0, None, None)
     """
 
-    def __init__(self, info: Mapping[str, Any]) -> None:
-        self.info = info
+    day_obs = StoredField(as_integer)
+    seq_num = StoredField(as_integer)
+    image_type = StoredField(as_text)
+    reason = StoredField(as_text)
+    program = StoredField(as_text)
+    object_name = StoredField(as_text)
+    group_id = StoredField(as_text)
+    group_index = StoredField(as_integer)
+    group_size = StoredField(as_integer)
+    n_stacked = StoredField(as_integer)
+    begin = StoredField(as_datetime)
+    end = StoredField(as_datetime)
+    exposure_time_s = StoredField(as_float)
+    dark_time_s = StoredField(as_float)
+    physical_filter = StoredField(as_text)
+    band = StoredField(as_text)
+    ra_deg = StoredField(as_float)
+    dec_deg = StoredField(as_float)
+    azimuth_deg = StoredField(as_float)
+    elevation_deg = StoredField(as_float)
+    rotator_angle_deg = StoredField(as_float)
+    airmass = StoredField(as_float)
+    focus_z_mm = StoredField(as_float)
+    seeing_arcsec = StoredField(as_float)
+    pixel_scale_arcsec = StoredField(as_float)
+    sensor_temperature_c = StoredField(as_float)
+    dark_temperature_c = StoredField(as_float)
+    row_order = StoredField(as_text)
+    rotator_position_deg = StoredField(as_float)
+    telescope = StoredField(as_text)
+    optics = StoredField(_as_optics)
+    temperature_key = StoredField(as_text)
+    is_airmass_from_clock = StoredField(as_flag)
+    requirements = StoredField(as_mapping)
+    assumption = StoredField(as_text)
 
-    day_obs = _LazyField(_as_integer)
-    seq_num = _LazyField(_as_integer)
-    image_type = _LazyField(_as_text)
-    reason = _LazyField(_as_text)
-    program = _LazyField(_as_text)
-    object_name = _LazyField(_as_text)
-    group_id = _LazyField(_as_text)
-    group_index = _LazyField(_as_integer)
-    group_size = _LazyField(_as_integer)
-    n_stacked = _LazyField(_as_integer)
-    begin = _LazyField(as_datetime)
-    end = _LazyField(as_datetime)
-    exposure_time_s = _LazyField(_as_float)
-    dark_time_s = _LazyField(_as_float)
-    physical_filter = _LazyField(_as_text)
-    band = _LazyField(_as_text)
-    ra_deg = _LazyField(_as_float)
-    dec_deg = _LazyField(_as_float)
-    azimuth_deg = _LazyField(_as_float)
-    elevation_deg = _LazyField(_as_float)
-    rotator_angle_deg = _LazyField(_as_float)
-    airmass = _LazyField(_as_float)
-    focus_z_mm = _LazyField(_as_float)
-    seeing_arcsec = _LazyField(_as_float)
-    pixel_scale_arcsec = _LazyField(_as_float)
-    sensor_temperature_c = _LazyField(_as_float)
-    dark_temperature_c = _LazyField(_as_float)
-    row_order = _LazyField(_as_text)
-    rotator_position_deg = _LazyField(_as_float)
-    telescope = _LazyField(_as_text)
-    optics = _LazyField(_as_optics)
+    # These are added when the exposure is enqueued or imported.
+    posted_after_s = StoredField(as_float)
+    """Time from the arrival of its first raw until it was enqueued."""
+    excluded_amps = StoredField(as_mapping)
+    """The names of the excluded amplifiers, by the name of their detector."""
+    imported_from = StoredField(as_text)
+
+    @property
+    def begin_text(self) -> str | None:
+        """The start as it is stored, in ISO format (TAI)."""
+        return as_text(self.stored.get("begin"))
+
+    @property
+    def is_dome_said_closed(self) -> bool:
+        """Whether the header says that the telescope could not see the sky."""
+        return self.stored.get("can_see_sky") is False
 
     @property
     def is_group_unfinished(self) -> bool:
@@ -122,14 +115,14 @@ class StoredMetadata:
     @property
     def header_conflicts(self) -> tuple[HeaderConflict, ...]:
         """The contradictions that were found in the header."""
-        stored = self.info.get("header_conflicts")
+        stored = self.stored.get("header_conflicts")
         pairs = stored.items() if isinstance(stored, Mapping) else ()
         return tuple(HeaderConflict(str(code), message) for code, message in pairs if isinstance(message, str))
 
     @property
     def file_name(self) -> str | None:
         """File name of the raw, without its folder. If each detector has its own file, ``*`` stands for the detector."""
-        return _as_text(self.info.get("file_name"))
+        return as_text(self.stored.get("file_name"))
 
     @property
     def single_file_name(self) -> str | None:
@@ -139,30 +132,30 @@ class StoredMetadata:
     @property
     def is_undated(self) -> bool:
         """Whether a header was read, and has no usable start time."""
-        return "begin" in self.info and self.begin is None
+        return "begin" in self.stored and self.begin is None
 
     @property
     def readout_mode(self) -> str:
         """The readout mode (binning, window, gain and offset), such as ``bin2x2``; empty for the camera's default mode."""
-        return _as_text(self.info.get("readout_mode")) or ""
+        return as_text(self.stored.get("readout_mode")) or ""
 
     @property
     def is_deliberately_defocused(self) -> bool:
         """Whether the header declares that the observer has requested a defocus."""
-        return self.info.get("is_deliberately_defocused") is True
+        return self.stored.get("is_deliberately_defocused") is True
 
     @property
     def is_master(self) -> bool:
         """Whether it is a master calibration made by another program."""
-        return self.info.get("is_master") is True
+        return self.stored.get("is_master") is True
 
     @property
     def applied_calibs(self) -> tuple[str, ...]:
         """The kinds of calib that it no longer needs."""
-        kinds = self.info.get("applied_calibs")
+        kinds = self.stored.get("applied_calibs")
         return tuple(map(str, kinds)) if isinstance(kinds, list | tuple) else ()
 
     @property
     def is_moving_target(self) -> bool:
         """Whether the header declares non-sidereal tracking."""
-        return self.info.get("is_moving_target") is True
+        return self.stored.get("is_moving_target") is True

@@ -6,6 +6,7 @@ from rapid.base.text.tables import format_csv
 from rapid.definitions.exposure.times import tai_to_utc
 from rapid.display.models import ExposureRow
 from rapid.stores.nightlog.models import LogEntry
+from rapid.stores.results.columns import COLUMNS
 
 EXPOSURE_COLUMNS = (
     "exposure_id",
@@ -61,7 +62,7 @@ def night_as_csv(rows: Sequence[ExposureRow], log: Iterable[LogEntry] = (), unme
     metric_names = sorted(measured.union(unmeasured))
     cells = (
         row.metrics
-        | row.model_dump(mode="json", include={*EXPOSURE_COLUMNS, "file_name"})
+        | row.model_dump(mode="json", include={*EXPOSURE_COLUMNS, *COLUMNS})
         | {
             "flag": row.current.flag,
             "comments": " | ".join(comments.get(row.exposure_id, [])),
@@ -73,4 +74,6 @@ def night_as_csv(rows: Sequence[ExposureRow], log: Iterable[LogEntry] = (), unme
         }
         for row in reversed(rows)
     )
-    return format_csv([*EXPOSURE_COLUMNS, *LOG_COLUMNS, *VERDICT_COLUMNS, *metric_names], cells)
+    # Scripts may read the columns by position, so any further declared ones follow these.
+    names = dict.fromkeys([*EXPOSURE_COLUMNS, *LOG_COLUMNS, *VERDICT_COLUMNS, *COLUMNS])
+    return format_csv([*names, *metric_names], cells)

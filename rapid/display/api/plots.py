@@ -15,7 +15,6 @@ from rapid.display.models import MovieView
 from rapid.documents import from_attributes
 from rapid.errors import NotFoundError, StoreError
 from rapid.gather.plot_messages import (
-    FILE_PLOTS_DURATION_KEY,
     PLOT_MODULE,
     NightTask,
     PlotProcessResponse,
@@ -53,7 +52,7 @@ class PlotRequests:
             async with release_slot(), self._drawing:
                 summary = await self._read_summary(exposure_id)
                 products = summary.products
-                if FILE_PLOTS_DURATION_KEY not in summary.timings:
+                if summary.durations.plot_files_s is None:
                     products = products | await self._run(from_attributes(PlotTask, summary, plots="files"))
         if kind not in products:
             raise NotFoundError("plot", kind)

@@ -15,6 +15,7 @@ from rapid.display.settings import DisplaySettings, Tolerance
 from rapid.documents import from_attributes
 from rapid.errors import ConfigurationError
 from rapid.outside.telemetry.models import find_bad_motion_arcsec
+from rapid.stores.results.columns import COLUMNS
 
 
 def camera_view(camera: Camera, settings: DisplaySettings) -> CameraView:
@@ -33,6 +34,7 @@ def camera_view(camera: Camera, settings: DisplaySettings) -> CameraView:
         quantities=quantities(),
         units=get_unit_suffixes(),
         columns=get_default_columns(),
+        exposure_columns=COLUMNS,
         tiles=make_dashboard_tiles(_list_default_tolerances(camera) | dict(settings.tolerances)),
         goals=_read_goals(camera, settings),
         cause_titles={kind.value: kind.spec.title for kind in CauseKind},

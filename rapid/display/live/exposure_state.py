@@ -7,10 +7,10 @@ from typing import Any
 
 from payloads.verdict.verdict import Verdict
 from rapid.definitions.exposure.models import is_on_sky
+from rapid.definitions.exposure.stored_control import StoredControl
 from rapid.definitions.pipeline.store import is_calib_build_pipeline, main_pipeline
 from rapid.display.models import LiveDetectorStatus
 from rapid.stores.results.models import SETTLED, ExposureSummary
-from rapid.stores.results.raw_changes import REVISION_KEY
 
 NO_PIPELINE = ""
 """Placeholder for the pipeline name of an exposure that has no readable file, and therefore no pipeline."""
@@ -35,12 +35,12 @@ class LiveBatch:
 
     def has_outlived(self, summary: ExposureSummary) -> bool:
         """Return whether it has a later summary, or has begun again for raws that have changed since this one."""
-        is_of_earlier_raws = summary.control.get(REVISION_KEY, 0) < self.control.get(REVISION_KEY, 0)
+        is_of_earlier_raws = summary.decisions.raw_revision < StoredControl(self.control).raw_revision
         return is_of_earlier_raws or (self.summary is not None and self.summary.version > summary.version)
 
     def set_control(self, control: Mapping[str, Any]) -> None:
         """Record the settings of the batch. If it has begun again for changed raws, its earlier outcome is forgotten."""
-        if control.get(REVISION_KEY, 0) > self.control.get(REVISION_KEY, 0):
+        if StoredControl(control).raw_revision > StoredControl(self.control).raw_revision:
             self.detector_statuses.clear()
             self.summary, self.provisional_verdict, self.n_provisional_ccds = None, None, 0
         self.control = control or self.control

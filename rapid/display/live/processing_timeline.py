@@ -157,13 +157,13 @@ def _make_job_lane(result: DetectorResult, enqueued_at: datetime | None) -> Lane
 
 
 def _make_gather_lane(summary: ExposureSummary, deliveries: Iterable[SentRow]) -> Lane | None:
-    total_s = summary.timings.get("total_s")
+    total_s = summary.durations.total_s
     if summary.gathered_at is None or total_s is None:
         return None
     end = as_utc(summary.gathered_at)
     name = f"{summary.reason.value}, {summary.n_finished} of {summary.n_expected}"
     bars = [Bar(kind=BarKind.GATHER, name=name, begin=end - timedelta(seconds=total_s), end=end)]
-    plots_s, plots_delay_s = summary.timings.get("plots_s"), summary.timings.get("plots_after_s")
+    plots_s, plots_delay_s = summary.durations.plots_s, summary.durations.plots_after_s
     if plots_s is not None and plots_delay_s is not None:
         begin = end + timedelta(seconds=max(plots_delay_s, 0.0))
         bars.append(Bar(kind=BarKind.PLOTS, name="plots", begin=begin, end=begin + timedelta(seconds=plots_s)))

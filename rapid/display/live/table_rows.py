@@ -6,7 +6,6 @@ from collections.abc import Iterable, Mapping
 from typing import Any
 
 from payloads.focal_plane.sky_angles import find_zenith_direction
-from payloads.measured import as_finite_float
 from payloads.night.exposures import measured_transparency
 from payloads.night.totals import is_for_focus
 from payloads.verdict.estimators import MAX_GOOD_FWHM_RATIO
@@ -20,6 +19,7 @@ from rapid.definitions.exposure.expected_detectors import describe_measured_rows
 from rapid.definitions.exposure.ids import exposure_id_to_day_obs, exposure_id_to_seq_num
 from rapid.definitions.exposure.models import ImageType
 from rapid.definitions.exposure.names import name_exposure, short_name_exposure
+from rapid.definitions.exposure.stored_control import StoredControl
 from rapid.definitions.exposure.stored_metadata import StoredMetadata
 from rapid.definitions.exposure.target_names import normalise_target
 from rapid.definitions.pipeline.store import find_pipeline_kind
@@ -41,6 +41,7 @@ from rapid.display.models import CheckedValue, ExposureRow, ExposureState, LiveD
 from rapid.documents import from_attributes
 from rapid.job_queue.replies import QUEUED_REASON
 from rapid.judging.hindsight import Hindsight
+from rapid.stores.results.columns import read_columns
 from rapid.stores.results.models import DROPPED_REASON, DetectorState, DetectorStatus, ExposureSummary, Scalar
 
 WAVEFRONT_PREFIX = "wavefront_"
@@ -133,6 +134,7 @@ def make_row(
     return from_attributes(
         ExposureRow,
         metadata,
+        **read_columns(metadata, summary),
         exposure_id=live_exposure.exposure_id,
         day_obs=exposure_id_to_day_obs(live_exposure.exposure_id),
         seq_num=exposure_id_to_seq_num(live_exposure.exposure_id),
@@ -151,7 +153,6 @@ def make_row(
         begin=header_values.get("begin"),
         end=header_values.get("end"),
         zenith_deg=find_zenith_direction(header_values, camera) if camera is not None else None,
-        focus_z_mm=as_finite_float(header_values.get("focus_z_mm")),
         headline=headline,
         current=show_verdict(
             make_current_verdict(live_exposure.exposure_id, judged, situation or Situation()),
@@ -170,13 +171,13 @@ def make_row(
         n_excluded=n_excluded,
         n_later=states.count(DetectorState.SUPERSEDED)
         - sum(status.reason == DROPPED_REASON for status in statuses.values()),
-        pattern=main_batch.control.get("pattern"),
+        pattern=StoredControl(main_batch.control).pattern,
         rows_note=describe_measured_rows(summary_metrics.get("measured_fraction"), main_batch.control),
         faults=describe_detector_faults(summary.verdict if summary else None),
         not_read_out=names_not_read_out,
         missing=missing_detectors,
         excluded=_list_detectors(excluded, detector_names),
-        n_excluded_amps=sum(len(amps) for amps in (header_values.get("excluded_amps") or {}).values()),
+        n_excluded_amps=sum(len(amps) for amps in metadata.excluded_amps.values()),
         metrics=_add_verdict_metrics(_collect_wavefront_metrics(live_exposure) | summary_metrics, summary),
         is_provisional=summary is None,
         timings=summary.timings if summary is not None else {},

@@ -234,7 +234,7 @@ def _choose_input_calibs(
     if BIAS_ALREADY_SUBTRACTED in build_result.provenance.applied:
         return []
     stored = read_metadata(results, build_result.camera, build_result.exposure)
-    metadata = StoredMetadata({**stored.info, "begin": build_result.begin})
+    metadata = StoredMetadata({**stored.stored, "begin": build_result.begin})
     kinds = _list_applied_kinds(build_result.pipeline)
     records = (chooser.choose(build_result.camera, build_result.detector, metadata, kind) for kind in kinds)
     return [record for record in records if record is not None]

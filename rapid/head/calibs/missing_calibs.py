@@ -79,7 +79,7 @@ def explain_missing_calibs(results: ResultsStore, camera: Camera, *, now: dateti
 
 
 def _as_sky_exposure(metadata: StoredMetadata) -> StoredMetadata:
-    return StoredMetadata({**metadata.info, "image_type": "science"})
+    return StoredMetadata({**metadata.stored, "image_type": "science"})
 
 
 def _explain_kind(

@@ -20,9 +20,7 @@ from rapid.head.calibs.decide import CalibSequence, find_grouped_sequences, has_
 from rapid.head.calibs.outdated_masters import list_revised_inputs
 from rapid.head.calibs.ungrouped_sequences import find_ungrouped_sequences
 from rapid.job_queue.models import PROMPT, BatchKey, BatchSpec, Priority
-from rapid.stores.exclusions.decide import AMPS_KEY
 from rapid.stores.results.models import DetectorState, ExposureSummary
-from rapid.stores.results.raw_changes import REVISION_KEY
 from rapid.stores.results.raw_contents import EnqueuedRawStore
 from rapid.stores.results.store import ResultsStore
 
@@ -91,8 +89,7 @@ class BuildPlanner:
                 summaries, now=now, timed_out_exposures=timed_out_exposures, day_start_offset=self.camera.night_turn
             )
 
-        revised = [summary for summary in summaries if REVISION_KEY in summary.control]
-        revisions = {summary.exposure: summary.control[REVISION_KEY] for summary in revised}
+        revisions = {one.exposure: one.decisions.raw_revision for one in summaries if one.decisions.raw_revision}
         by_exposure = group_by((one for one in summaries if not one.is_build), lambda summary: summary.exposure)
         return [
             replace(
@@ -110,7 +107,7 @@ class BuildPlanner:
         for summary in summaries:
             limited |= {number for number, one in summary.detectors.items() if one.state is DetectorState.EXCLUDED}
             limited |= {
-                self.camera.by_name[name].id for name in summary.info.get(AMPS_KEY, ()) if name in self.camera.by_name
+                self.camera.by_name[name].id for name in summary.metadata.excluded_amps if name in self.camera.by_name
             }
         return frozenset(limited)
 
@@ -151,7 +148,7 @@ class BuildPlanner:
             load_pipeline(key.pipeline, self.pipelines),
             camera=self.camera.name,
             image_type=sequence.image_type,
-            info=dict(read_metadata(self.results, self.camera.name, key.exposure_id).info),
+            info=dict(read_metadata(self.results, self.camera.name, key.exposure_id).stored),
             control={INPUTS_KEY: sequence.signature},
             inputs=sequence.exposure_ids,
             config={key.pipeline: {"valid_from": sequence.valid_from.isoformat()}} if sequence.valid_from else {},

@@ -44,7 +44,6 @@ from rapid.rubin.consdb.rows import (
 from rapid.rubin.rubintv.night import dump
 from rapid.stores.products.store import ProductsStore
 from rapid.stores.results.models import DetectorResult, ExposureSummary
-from rapid.stores.results.raw_changes import REVISION_KEY
 
 log = structlog.get_logger()
 
@@ -123,7 +122,7 @@ class ConsDBClient(ResultsDestination):
             return None
         tables = make_tables(summary, results, self._column_metrics, self._products)
         identity = {"day_obs": summary.day_obs, "seq_num": summary.seq_num, "version": summary.version}
-        if summary.control.get(REVISION_KEY):
+        if summary.decisions.raw_revision:
             identity["has_new_raws"] = True
         for table, rows in make_withdrawn_rows(summary, self._column_metrics).items():
             identity["is_withdrawn"] = True

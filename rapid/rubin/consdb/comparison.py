@@ -247,7 +247,7 @@ def _read_our_night(
             if isinstance(value, int | float) and not _NOT_COMPARED.fullmatch(name)
         )
         has_verdict = is_science_summary(summary) and not _is_supplement(summary)
-        if not has_verdict or (end := tai_to_utc(summary.info.get("end"))) is None:
+        if not has_verdict or (end := tai_to_utc(summary.metadata.end)) is None:
             continue
         ended_at[summary.seq_num] = end
         times = [

@@ -34,7 +34,6 @@ from rapid.rubin.consdb.conventions import (
 from rapid.rubin.science_detectors import is_science_summary
 from rapid.stores.products.store import ProductsStore
 from rapid.stores.results.models import DetectorResult, ExposureSummary
-from rapid.stores.results.raw_changes import REVISION_KEY
 
 log = structlog.get_logger()
 
@@ -216,7 +215,7 @@ def make_withdrawn_rows(summary: ExposureSummary, columns: ConsDBColumns) -> dic
 
     ConsDB cannot delete a row, so the values that an earlier image type has left there can only be cleared.
     """
-    if not summary.control.get(REVISION_KEY) or _is_visit(summary) or not is_science_summary(summary):
+    if not summary.decisions.raw_revision or _is_visit(summary) or not is_science_summary(summary):
         return {}
     per_detector = {*columns.detector, *columns.visit, *EFFECTIVE_TIME, *TASK_STATISTICS_COLUMNS}
     statistics = {f"{column}_{name}" for column in per_detector for name in (*VISIT_STATISTICS, *SUM_STATISTICS)}

@@ -74,7 +74,7 @@ class CalibNeed:
     @property
     def shows_sky(self) -> bool:
         """Whether its pixels can compare calibs. A lamp in the closed dome would prefer the flats that it has lit."""
-        values = self.exposure.info if isinstance(self.exposure, StoredMetadata) else vars(self.exposure)
+        values = self.exposure.stored if isinstance(self.exposure, StoredMetadata) else vars(self.exposure)
         return self.kind in COMPARED_KINDS and is_on_sky(self.exposure.image_type or "", values)
 
 

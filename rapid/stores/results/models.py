@@ -21,7 +21,9 @@ from rapid.definitions.exposure.calib_conditions import CalibConditions
 from rapid.definitions.exposure.calib_trials import CalibTrials
 from rapid.definitions.exposure.models import is_on_sky, may_be_on_sky
 from rapid.definitions.exposure.purpose import ExposureSeries, find_purpose, find_series
+from rapid.definitions.exposure.stored_control import StoredControl
 from rapid.definitions.exposure.stored_metadata import StoredMetadata
+from rapid.definitions.exposure.stored_timings import StoredTimings
 from rapid.definitions.pipeline.code import Code
 from rapid.definitions.pipeline.records import JobKindMixin
 from rapid.definitions.pipeline_kinds import PipelineKind
@@ -330,7 +332,7 @@ class ExposureSummary(JobKindMixin, NoExtraFieldsModel):
     @property
     def is_mosaic_pending(self) -> bool:
         """Whether the mosaics are still to be drawn. Those of a large focal plane follow the verdict."""
-        return self.timings.get("mosaic_s") == 0.0
+        return self.durations.is_mosaic_pending
 
     @property
     def finished(self) -> frozenset[int]:
@@ -340,7 +342,7 @@ class ExposureSummary(JobKindMixin, NoExtraFieldsModel):
     @property
     def set_aside(self) -> frozenset[int]:
         """The detectors whose stored results do not count, because they were excluded afterwards."""
-        return frozenset(self.control.get(SET_ASIDE_KEY, ()))
+        return frozenset(self.decisions.set_aside)
 
     @property
     def not_arrived(self) -> frozenset[int]:
@@ -399,12 +401,22 @@ class ExposureSummary(JobKindMixin, NoExtraFieldsModel):
     @property
     def imported_from(self) -> str | None:
         """The files or the service from which its measurements were imported; None if they were made here."""
-        return str(self.info.get("imported_from", "")) if self.pipeline == IMPORTED_PIPELINE else None
+        return (self.metadata.imported_from or "") if self.pipeline == IMPORTED_PIPELINE else None
 
     @property
     def metadata(self) -> StoredMetadata:
         """The exposure's metadata: typed access to ``info``."""
         return StoredMetadata(self.info)
+
+    @property
+    def decisions(self) -> StoredControl:
+        """What was decided when it was enqueued: typed access to ``control``."""
+        return StoredControl(self.control)
+
+    @property
+    def durations(self) -> StoredTimings:
+        """The times that its stages took: typed access to ``timings``."""
+        return StoredTimings(self.timings)
 
 
 MAX_REASON_LENGTH = 2000

@@ -138,7 +138,7 @@ class Recovery:
             detector_name=name,
             physical_filter=summary.metadata.physical_filter,
             exposure_time_s=summary.metadata.exposure_time_s,
-            begin=summary.info.get("begin"),
+            begin=summary.metadata.begin_text,
             metrics={"result_note": RESULT_NOTE},
             products=products,
             provenance=provenance,

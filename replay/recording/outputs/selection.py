@@ -13,8 +13,8 @@ def record_selections(summaries: Iterable[ExposureSummary], camera: Camera) -> I
     """Yield the science CCDs of each summary that were not left to the backlog. Earlier heads have not stored that."""
     for summary in summaries:
         detectors = camera.science_ids & summary.detectors.keys()
-        if detectors and "backlog" in summary.control:
-            prompt = detectors - _read_ranges(summary.control["backlog"])
+        if detectors and summary.decisions.backlog is not None:
+            prompt = detectors - _read_ranges(summary.decisions.backlog)
             names = ",".join(camera.by_id[number].name for number in sorted(prompt))
             yield make_table(SELECTION, summary.pipeline, summary.exposure, {"": {"prompt CCDs": names}})
 

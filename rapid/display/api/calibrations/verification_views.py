@@ -41,7 +41,7 @@ def make_verified_item_view(summary: ExposureSummary) -> VerifiedItemView | None
         kind=kind,
         is_master=is_calib_build,
         physical_filter=summary.metadata.physical_filter or None,
-        begin=summary.info.get("begin"),
+        begin=summary.metadata.begin_text,
         n_finished=summary.n_finished,
         n_expected=summary.n_expected,
         outcome=str(outcome) if outcome else None,

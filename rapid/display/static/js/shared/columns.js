@@ -18,14 +18,9 @@ const FACTS = [
   plain("begin", "UTC", { description: "Start of the exposure.", found: utcOf, text: (value, row) => (row.is_undated ? "no start time" : clock(taiMs(value))) }),
   plain("local_time", "Local time", { description: "Start of the exposure, in this computer's time zone.", value: utcOf, found: (row) => localClock(taiMs(row.begin)), text: (value) => localClock(Date.parse(value)) }),
   plain("image_type", "Type"),
-  plain("physical_filter", "Filter"),
-  plain("object_name", "Object"),
-  plain("program", "Program"),
-  plain("file_name", "File"),
-  plain("exposure_time_s", "Exposure time", { unit: "s", decimals: 1 }),
-  plain("airmass", "Airmass", { decimals: 2 }),
-  plain("azimuth_deg", "Azimuth", { unit: "°", decimals: 1 }),
-  plain("elevation_deg", "Elevation", { unit: "°", decimals: 1 }),
+];
+
+const OUTCOMES = [
   plain("verdict", "Verdict", { rank: (row) => GRADE_ORDER.indexOf(row.headline.mark), value: (row) => wordOf(row.headline).toLowerCase(), text: (value, row) => wordOf(row.headline) }),
   plain("reason", "Reason", { value: (row) => row.headline.reason || null }),
   plain("state", "Processing", { found: (row) => `${row.state} ${stateWord(row)}`, text: (value, row) => [row.state === "complete" ? stateWord(row) : `${stateWord(row)} ${row.n_finished}/${row.n_expected}`, excludedWords(row)].filter(Boolean).join(", ") }),
@@ -63,5 +58,6 @@ export function columnsOf(rows, quantity, camera = {}) {
     };
   });
   const viewer = camera.image_viewer ? [plain("viewer", "Viewer", { value: () => null })] : [];
-  return [FACTS[0], ...viewer, ...FACTS.slice(1), ...metrics];
+  const declared = Object.entries(camera.exposure_columns ?? {}).map(([key, column]) => plain(key, column.title, column));
+  return [FACTS[0], ...viewer, ...FACTS.slice(1), ...declared, ...OUTCOMES, ...metrics];
 }

@@ -128,4 +128,4 @@ def test_the_readout_mode_names_only_what_differs_from_the_default():
 def test_a_requested_defocus_is_deliberate(keys, headers, is_declared):
     metadata = make_stored_metadata(keys, headers=HeaderKeys(**headers))
     assert metadata.is_deliberately_defocused is is_declared
-    assert ("is_deliberately_defocused" in metadata.info) is is_declared  # earlier releases do not know the field
+    assert ("is_deliberately_defocused" in metadata.stored) is is_declared  # earlier releases do not know the field

@@ -1,0 +1,124 @@
+"""Another package connects a system in the same way as the adapters for the Rubin Observatory, which can be left out."""
+
+import json
+import os
+import re
+import shutil
+import subprocess
+import sys
+from contextlib import closing, contextmanager
+from pathlib import Path
+
+import pytest
+
+from rapid.coordination.publishing.store import get_status
+from rapid.job_queue.client import JobQueue
+from rapid.stores.results.store import open_results
+from tests.support.paths import ROOT
+from tests.support.records import make_summary
+from tests.support.simple_verdicts import judge_metrics
+from tests.support.valkey import serve_valkey
+from tests.support.waiting import TIMEOUT_S, wait_until
+
+EXAMPLE = re.search(r"```python\n(.*?)```", (ROOT / "docs/howto/adapters.md").read_text(), re.DOTALL)[1]
+RAPID = (sys.executable, "-P", "-c", "from rapid.cli import main; main()")
+
+OTHERS = """
+from rapid.system.adapters import Adapter, SettingsGroup
+
+class Clash(Adapter):
+    class Config(SettingsGroup):
+        camera: str = "other"
+
+class Failing(Adapter):
+    duty = "grade_files"
+
+    def make_destinations(self, context):
+        raise KeyError("no login")
+
+    async def run_in_publisher(self, context):
+        raise KeyError("no login")
+
+def greet(name: str):
+    "Greet somebody."
+    print("Hello,", name)
+"""
+
+
+def install(folder: Path, entry_points: str, *, example: str = EXAMPLE) -> dict[str, str]:
+    """Install a package, and return the environment in which it is found."""
+    (folder / "grade_files.py").write_text(example)
+    (folder / "others.py").write_text(OTHERS)
+    (folder / "site-1.dist-info").mkdir()
+    (folder / "site-1.dist-info/entry_points.txt").write_text(
+        f"[rapid.adapters]\ngrade_files = grade_files:GradeFiles\n{entry_points}"
+    )
+    return os.environ | {"PYTHONPATH": str(folder), "RAPID_GRADES_FOLDER": str(folder / "grades")}
+
+
+def run(environment: dict[str, str], *words: str) -> subprocess.CompletedProcess:
+    return subprocess.run([*RAPID, *words], env=environment, capture_output=True, text=True, timeout=TIMEOUT_S)
+
+
+@contextmanager
+def publishing(folder: Path, environment: dict[str, str]):
+    """Run a publish role on one stored summary, and yield the names of its destinations."""
+    with closing(open_results(str(folder / "results.sqlite"))) as results:
+        results.put_summary(make_summary(7, verdict=judge_metrics()))
+    with serve_valkey(folder / "valkey") as valkey, JobQueue(valkey.url, "LSSTCam") as job_queue:
+        words = "publish", "--camera", "LSSTCam", "--data", str(folder), "--redis", valkey.url
+        with subprocess.Popen([*RAPID, *words], env=environment) as role:
+            try:
+                wait_until(lambda: job_queue.execute(get_status))
+                yield [destination.name for destination in job_queue.execute(get_status).destinations]
+            finally:
+                role.terminate()
+
+
+@pytest.mark.parametrize("shadow", [{}, {"RAPID_SHADOW": "true", "RAPID_DUTIES": "grade_files"}], ids=["live", "duty"])
+def test_the_adapter_of_the_manual_publishes_beside_failing_ones(tmp_path, shadow):
+    environment = install(tmp_path, "failing = others:Failing\nmissing = nowhere:Adapter\n") | shadow
+    written = tmp_path / "grades" / "2026112000007.txt"
+    with publishing(tmp_path, environment) as names:
+        assert names == ["grade_files"]
+        wait_until(lambda: written.exists() and written.read_text())
+    assert written.read_text() == judge_metrics().judgement.value
+
+
+@pytest.mark.parametrize(
+    "declaration", ['duty = "grade_files"', "", "runs_in_shadow = True"], ids=["other duty", "no duty", "only reads"]
+)
+def test_shadow_mode_leaves_out_the_destinations_without_their_duty(tmp_path, declaration):
+    environment = install(tmp_path, "", example=EXAMPLE.replace('duty = "grade_files"', declaration))
+    with publishing(tmp_path, environment | {"RAPID_SHADOW": "true", "RAPID_DUTIES": "metrics,consdb"}) as names:
+        assert names == []
+
+
+def test_its_settings_and_options_are_those_of_the_system(tmp_path):
+    environment = install(tmp_path, "clash = others:Clash\n")
+    shown = run(environment, "config", "--json")
+    values = {setting["name"]: setting["value"] for setting in json.loads(shown.stdout)}
+    assert (values["RAPID_GRADES_FOLDER"], values["RAPID_CAMERA"]) == (str(tmp_path / "grades"), "LSSTCam")
+    assert "adapter clash: its Config declares camera, which exists already" in shown.stderr
+    assert "--grades FOLDER" in run(environment, "up", "--help").stdout
+
+
+def test_a_package_adds_commands_and_one_that_is_broken_fails_alone(tmp_path):
+    commands = "[rapid.commands]\ngreet = others:greet\nsinks.greet = others:greet\nsinks.broken = nowhere:run\n"
+    environment = install(tmp_path, commands)
+    assert (
+        run(environment, "greet", "Vega").stdout == run(environment, "sinks", "greet", "Vega").stdout == "Hello, Vega\n"
+    )
+    assert re.search(r"greet +Greet somebody", run(environment, "--help-all").stdout)
+    assert "cannot import nowhere:run" in run(environment, "sinks", "broken").stderr
+
+
+@pytest.mark.slow("It plays the small demo with roles that start cold.")
+def test_the_small_demo_runs_without_the_adapters_of_the_rubin_observatory(tmp_path):
+    shutil.copytree(ROOT / "rapid", tmp_path / "source" / "rapid", ignore=shutil.ignore_patterns("rubin"))
+    environment = os.environ | {"PYTHONPATH": str(tmp_path / "source")}
+    settings = run(environment, "config", "--json")
+    assert (settings.stderr, "RAPID_PUBLISH_CONSDB" in settings.stdout) == ("", False)
+    words = "demo", "--small", "--exit", "--port", "0"
+    demo = subprocess.run([*RAPID, *words], env=environment, cwd=tmp_path, capture_output=True, text=True, timeout=900)
+    assert demo.returncode == 0, demo.stdout + demo.stderr
