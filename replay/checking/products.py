@@ -10,6 +10,7 @@ from pathlib import Path
 
 from astropy.io import fits
 
+from rapid.base.runtime.atomic_files import TEMPORARY_PREFIX
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.exposure.ids import exposure_id_to_day_obs, exposure_id_to_seq_num
 from rapid.errors import NotFoundError
@@ -105,13 +106,15 @@ class ProductChecker:
             if path.name.startswith(LATE_PRODUCT_PREFIXES) and path.is_file()
         ]
 
-    def find_problems(self, *, until_s: float = math.inf) -> Iterator[str]:
+    def find_problems(self, *, until_s: float = math.inf, after_kills: bool = False) -> Iterator[str]:
         """Yield violations of I3: every product is complete and belongs to the delivered raw, with no partial files.
 
         Parameters
         ----------
         until_s
             Only plots written before this time must be referenced by a summary [s since the epoch].
+        after_kills
+            Whether temporary files may remain. A killed process cannot remove its own, so the cleanup does.
         """
         referenced: set[str] = set()
         for exposure_id, raws in with_progress(self._delivered.raws.items()):
@@ -129,7 +132,7 @@ class ProductChecker:
                     elif key.endswith(".jpg") and self._products.get(key)[-2:] != b"\xff\xd9":
                         yield f"{key} is truncated"
         for path in with_progress(sorted(self._products.root.rglob("*"))):
-            if path.is_dir():
+            if path.is_dir() or (after_kills and path.name.startswith(TEMPORARY_PREFIX)):
                 continue
             key = str(path.relative_to(self._products.root))
             if path.name.startswith("."):

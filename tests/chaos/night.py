@@ -12,6 +12,7 @@ from pathlib import Path
 
 import redis
 
+from rapid.base.runtime.atomic_files import TEMPORARY_PREFIX
 from rapid.definitions.camera.store import load_camera
 from rapid.errors import RapidError
 from rapid.job_queue import keys
@@ -22,6 +23,7 @@ from rapid.rubin.rubintv.admin_protocol import READBACK
 from rapid.stores.products.directory import DirectoryStore
 from rapid.stores.results.store import ResultsStore, open_results
 from rapid.system.camera import load_and_register_camera
+from rapid.system.retention import make_cleanup
 from rapid.system.settings import RoleSettings, make_settings
 from rapid.system.supervisor import Supervisor
 from replay.checking.invariant_settling import find_unsettled_results
@@ -166,7 +168,7 @@ class ChaosNight:
                 f"two heads led at once, under token {token}" for token in self.site_events.find_shared_fencing_tokens()
             ]
             until_s = self._wait_for_plots(state_checker, follower)
-            self._problems += truncate_problems(state_checker.products.find_problems(until_s=until_s))
+            self._problems += truncate_problems(state_checker.products.find_problems(until_s=until_s, after_kills=True))
             report = self._report(follower, job_queue, results, state_checker, time.monotonic() - start)
             job_queue.close()
         finally:
@@ -176,6 +178,7 @@ class ChaosNight:
             self.injector.finish()
             self.supervisor.stop()
             results.close()
+        self._clean_up_temporary_files()
         self._let_everything_expire(report)
         report.problems = self._problems
         return report
@@ -344,6 +347,18 @@ class ChaosNight:
             recovery=measure_recovery_times(injected, follower.history, self.supervisor.data / "logs"),
             memory_peak_bytes=memory,
         )
+
+    def _clean_up_temporary_files(self) -> None:
+        """Check that only injected faults have left temporary files, and that the cleanup removes them by default."""
+        products, now = Path(self.settings.products), datetime.now(UTC)
+        if (n_left := len(list(products.rglob(f"{TEMPORARY_PREFIX}*")))) > len(self.injector.injected):
+            self._problems.append(f"{n_left} temporary files are left, which is more than there were faults")
+        with open_results(self.settings.results) as results:
+            cleanup = make_cleanup(self.settings, load_camera(self.camera_name), results, min_age=timedelta())
+            for survey in cleanup.survey_all(now):
+                for batch in survey.batches:
+                    cleanup.delete(batch, now)
+        self._problems += [f"the cleanup has left {path}" for path in products.rglob(f"{TEMPORARY_PREFIX}*")]
 
     def _let_everything_expire(self, report: Report) -> None:
         """Restart Redis on the night's data, advance its clock until everything has expired, and check the remaining keys."""
