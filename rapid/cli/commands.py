@@ -13,8 +13,8 @@ from typing import Any
 import typer
 from typer.core import TyperGroup
 
-from rapid.cli.config_option import list_command_words, move_option_first
 from rapid.base.runtime import plugins
+from rapid.cli.config_option import list_command_words, move_option_first
 from rapid.cli.placeholders import use_plain_placeholders
 from rapid.cli.repeated_options import STRICT_COMMANDS, refuse_repeated_options
 from rapid.cli.shared_options import add_shared_options

@@ -15,9 +15,9 @@ import numpy as np
 from numpy.typing import NDArray
 
 from payloads.measured import get_number
-from rapid.definitions.exposure.fits_cards import BLOCK_BYTES, CardValue, header
 from rapid.display.images.fits_checksum import BLANK_CHECKSUM, encode_checksum, sum_words
 from rapid.display.images.fits_wcs import make_wcs_cards
+from rapid.image_files.fits_cards import BLOCK_BYTES, CardValue, header
 
 Cards = Mapping[str, Any]
 

@@ -31,13 +31,6 @@ from rapid.errors import (
     UndatedRawError,
     UnwrittenRawError,
 )
-from rapid.outside.arrival.fingerprint import (
-    SAMPLE_BYTES,
-    Fingerprint,
-    has_unwritten_pixels,
-    is_unsigned,
-    sample_pixels,
-)
 from rapid.image_files.byte_ranges import ByteRanges
 from rapid.image_files.card_parsing import check_image_size
 from rapid.image_files.compressed_files import (
@@ -51,6 +44,13 @@ from rapid.image_files.fits_header import (
     find_first_extension,
     find_last_extension,
     open_ranges,
+)
+from rapid.outside.arrival.fingerprint import (
+    SAMPLE_BYTES,
+    Fingerprint,
+    has_unwritten_pixels,
+    is_unsigned,
+    sample_pixels,
 )
 from rapid.outside.arrival.models import RawHeader
 from rapid.outside.arrival.packed_images import sample_unpacked_pixels
