@@ -34,7 +34,7 @@ class PayloadConfig(FrozenModel):
 
 
 class Calibs(Protocol):
-    """The provider of calibs (calibration products, such as a master bias) for a payload. The framework supplies it."""
+    """The provider of calibs for a payload. The framework supplies it."""
 
     def get(self, kind: str) -> "CalibPlane | None":
         """Return the certified (approved for use) calib of a kind ("bias", "dark", ...) for this frame, or None."""

@@ -1,6 +1,6 @@
 """Load settings from the command line, the environment, secret files and a YAML file, in that order of precedence.
 
-A role (a process with one task, such as the head or a worker) has its settings in a subclass of `Settings`. The fields
+A role has its settings in a subclass of `Settings`. The fields
 have descriptions with units, which the docs and
 ``rapid config`` show. The field ``redis_url`` is ``RAPID_REDIS_URL`` in the environment. Its value can also be in a
 file named by ``RAPID_REDIS_URL_FILE``, which is how orchestrators mount secrets. An unknown name is an error, and the

@@ -3,9 +3,9 @@
 Every error has a stable ``code`` that programs may compare, a message for people, structured details (the attribute
 ``facts``), and a `retry` policy, which says whether another attempt can succeed.
 
-* `RawError`: a raw (the camera's image file for one detector) cannot be processed. The subclass says what is wrong with
+* `RawError`: a raw cannot be processed. The subclass says what is wrong with
   it. `rapid.outside.arrival` records every such file as quarantined, so that no file is dropped silently.
-* `PayloadError`: a payload (one step of science code) failed on one detector. ``retry`` decides whether the job is retried or marked as failed.
+* `PayloadError`: a payload failed on one detector. ``retry`` decides whether the job is retried or marked as failed.
 * `FieldError`: a value is invalid. This is the base class of errors that name a field and a reason.
 * `ConfigurationError`: a setting, camera, pipeline or CCD selection pattern is wrong. A person has to correct it.
 * `NotFoundError`: there is no object with this name or id.

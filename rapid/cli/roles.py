@@ -1,4 +1,4 @@
-"""`rapid head|worker|gather|display`: run one role (one of the system's long-running processes), as a pod does."""
+"""`rapid head|worker|gather|display`: run one role, as a pod does."""
 
 import asyncio
 from pkgutil import resolve_name

@@ -71,7 +71,7 @@ __all__ = [
 ]
 
 ACCEPT_S = 5.0
-"""Default time to wait for the head (the process that schedules jobs) to accept a new request [s].
+"""Default time to wait for the head to accept a new request [s].
 
 If no head is running, the request stays in the inbox, the queue of requests that have not been accepted yet.
 """

@@ -5,7 +5,7 @@ either makes one atomic change on the server in one round trip, or waits on a li
 `rapid.job_queue.keys` lists the keys, and the Lua files in this folder make the changes.
 
 The job queue guarantees that no job is lost, that a job's result counts only once, that the newest exposure goes first,
-and that the jobs of a dead worker are reassigned. If Redis loses its data, the head (the scheduling process) enqueues
+and that the jobs of a dead worker are reassigned. If Redis loses its data, the head enqueues
 all detectors without a stored result again.
 
 Any method may raise `StoreError` if the server is unavailable for ``outage_s``, `BadRecordError` for a value that cannot

@@ -1,1 +1,1 @@
-"""The worker process: claim a job, run its payloads (steps of science code) in a child process, and report the outcome."""
+"""The worker process: claim a job, run its payloads in a child process, and report the outcome."""

@@ -1,4 +1,4 @@
-"""The child process that runs payloads (steps of science code) for a worker. It may be killed at any time.
+"""The child process that runs payloads for a worker. It may be killed at any time.
 
 The parent process keeps the Redis connection, the heartbeat and the lease on the job. So a payload that hangs, leaks
 memory or crashes affects only this child, and the job of an older exposure can be stopped within milliseconds. Parent

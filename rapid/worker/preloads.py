@@ -33,7 +33,7 @@ class PreloadedVisits:
     Parameters
     ----------
     payloads
-        Returns the payloads (steps of science code) that have been created. A payload may have a method
+        Returns the payloads that have been created. A payload may have a method
         ``preload(sky, bands)`` that loads its own data for a pointing. It may also have ``release(sky, bands)``,
         which is called when the last visit of that sky field has expired or was canceled. If
         ``preload`` has an argument ``angle_deg``, it also gets ``camera`` and ``detector``.

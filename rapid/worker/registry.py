@@ -1,4 +1,4 @@
-"""Find the classes of payloads (steps of science code) by name, in the entry-point group ``rapid.payloads``.
+"""Find the classes of payloads by name, in the entry-point group ``rapid.payloads``.
 
 The framework never imports a payload by its module. So payloads of other packages are found in the same way as ours.
 """

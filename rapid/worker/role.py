@@ -1,7 +1,7 @@
 """The worker: claim the newest job, run it in a child process, and report the outcome.
 
 A *lease* is the worker's temporary claim on a job. The parent process renews it with heartbeats, however long the
-payloads (the science code) take, so a job is reassigned only if its worker has died. The parent also receives control
+payloads take, so a job is reassigned only if its worker has died. The parent also receives control
 commands while the child works, and only the parent marks a job as complete. If the worker is asked to stop, it finishes
 the job within ``drain_s`` or returns it to the job queue.
 """

@@ -1,7 +1,7 @@
-"""Run a pipeline on one raw (the camera's file for one detector), without Redis, job queue or database.
+"""Run a pipeline on one raw, without Redis, job queue or database.
 
 `rapid process` calls this in its own process, and a worker's child process calls it for every job. It measures the time
-and memory that the payloads (the steps of the pipeline) use, so that science code needs no instrumentation.
+and memory that the payloads use, so that science code needs no instrumentation.
 
 A run has three steps: prepare the frame, run the payloads, and describe the result.
 """

@@ -1,4 +1,4 @@
-"""Run a head (the role that finds raws and enqueues jobs) in this process, and pass raws to it directly.
+"""Run a head in this process, and pass raws to it directly.
 
 Raws are checked as in the other sources. Workers read them from a folder.
 """

@@ -1,4 +1,4 @@
-"""The health endpoints of a role (a service process, such as the head or a worker).
+"""The health endpoints of a role.
 
 They are ``/healthz`` (it lives), ``/readyz`` (it has started, and its stores work) and ``/metrics``.
 """

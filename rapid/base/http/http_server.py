@@ -1,4 +1,4 @@
-"""The HTTP server of a role (one of our service processes). It serves the web display and the health endpoints."""
+"""The HTTP server of a role. It serves the web display and the health endpoints."""
 
 import contextlib
 import logging

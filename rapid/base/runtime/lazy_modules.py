@@ -1,7 +1,7 @@
 """Load modules at their first use.
 
 This is for libraries that take 0.1 s or more to import and that most processes never need, such as the FITS reader in
-the head (the process that schedules jobs), or the migrations of a database that is up to date. Use it like this::
+the head, or the migrations of a database that is up to date. Use it like this::
 
     if TYPE_CHECKING:
         from astropy.io import fits

@@ -1,4 +1,4 @@
-"""`rapid calib`: verify, certify, reject, list and show calibs (master biases, darks, flats and the like).
+"""`rapid calib`: verify, certify, reject, list and show calibs.
 
 The modules `calib_*` define the other subcommands.
 """

@@ -157,7 +157,7 @@ def redo(
 
 
 def _group_by_batch(reasons_by_job: dict[str, str]) -> dict[str, list[str]]:
-    """Group the reasons why jobs were not redone by batch (one pipeline on one exposure), where they mostly agree."""
+    """Group the reasons why jobs were not redone by batch, where they mostly agree."""
     reasons_by_batch: dict[str, list[str]] = {}
     for job_id, reason_text in reasons_by_job.items():
         reasons_by_batch.setdefault(job_id.rpartition(".")[0], []).append(reason_text)

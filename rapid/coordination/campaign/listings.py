@@ -1,4 +1,4 @@
-"""List the raws (the camera's image files) of a night, from a directory, an S3 bucket or a registered source."""
+"""List the raws of a night, from a directory, an S3 bucket or a registered source."""
 
 from collections.abc import Mapping
 from functools import partial

@@ -1,6 +1,6 @@
 """Copy the control state (the operators' processing settings) to the results database, and restore it if Redis loses it.
 
-Redis may lose its data during the night. The active head (the scheduling process) therefore copies every change to the
+Redis may lose its data during the night. The active head therefore copies every change to the
 database. Each newly elected head compares the two copies, and restores the state if Redis has lost it.
 """
 

@@ -1,4 +1,4 @@
-"""The status of the publish role (the process that sends results to external systems), for displays and users."""
+"""The status of the publish role, for displays and users."""
 
 from datetime import datetime
 

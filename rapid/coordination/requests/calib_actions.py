@@ -1,4 +1,4 @@
-"""The actions that requests take on calibs (calibration products), and the resulting status.
+"""The actions that requests take on calibs, and the resulting status.
 
 This module imports little, so that the client loads quickly.
 """

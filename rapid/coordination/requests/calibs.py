@@ -1,4 +1,4 @@
-"""Verify, certify, reject and withdraw calibs (calibration products). Each change has an author and a reason.
+"""Verify, certify, reject and withdraw calibs. Each change has an author and a reason.
 
 A calib that did not pass its verification needs an override with a reason, which stays in the history.
 """

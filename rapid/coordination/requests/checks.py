@@ -73,7 +73,7 @@ def resolve_detectors(
 
 
 def check_config(pipeline: Pipeline, config: Mapping[str, Mapping[str, Any]]) -> None:
-    """Check that every payload (step of the pipeline) accepts its changed settings.
+    """Check that every payload accepts its changed settings.
 
     Raises
     ------

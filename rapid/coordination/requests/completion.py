@@ -31,7 +31,7 @@ class OnMissing(StrEnum):
 
 
 class MissingInputs(FrozenModel):
-    """The missing exposures and raws (image files of single detectors) of a request."""
+    """The missing exposures and raws of a request."""
 
     exposures: tuple[int, ...] = Field(default=(), description="Ids of missing exposures; the first 1000.")
     indices: tuple[int, ...] = Field(default=(), description="CURINDEX values without an exposure.")

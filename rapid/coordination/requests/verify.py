@@ -1,4 +1,4 @@
-"""Summarise the verification or the gains of a calib (a calibration product) that a request has built.
+"""Summarise the verification or the gains of a calib that a request has built.
 
 The job that built the calib has verified it (`rapid.worker.verify`). This module combines the outcomes, without I/O.
 """

@@ -1,1 +1,1 @@
-"""Pipeline definitions, which say which payloads (steps of science code) run on which images."""
+"""Pipeline definitions, which say which payloads run on which images."""

@@ -1,4 +1,4 @@
-"""Pipelines: named, versioned lists of payloads (steps of science code) with their configuration.
+"""Pipelines: named, versioned lists of payloads with their configuration.
 
 Rules select the pipeline of an image. An *afterburner* is a pipeline's second, slower stage, which runs at low priority
 after the exposure's summary exists. Pipelines and rules are read from YAML and checked at the start, so that a typing

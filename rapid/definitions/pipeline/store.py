@@ -82,7 +82,7 @@ def _make_build_pipelines() -> list[Pipeline]:
 
 
 def find_payload(name: str) -> Any:
-    """Return the class that is registered as a payload (a step of science code). The errors are those of `load_entry`.
+    """Return the class that is registered as a payload. The errors are those of `load_entry`.
 
     A kind of calib without a payload of its own is built like a bias: as the clipped mean of its inputs.
     """

@@ -39,7 +39,7 @@ from rapid.errors import BadRequestError, NotFoundError, RapidError
 from rapid.stores.results.store import ResultsStore
 
 ACCEPT_S = 2.0
-"""Time that a POST waits until the head (the scheduler) accepts the request. Otherwise its state is ``posted``."""
+"""Time that a POST waits until the head accepts the request. Otherwise its state is ``posted``."""
 
 MAX_WAIT_S = 300.0
 

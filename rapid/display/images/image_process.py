@@ -70,7 +70,7 @@ SKIPPED_ISR_STEPS = {
 
 
 class ImageMaker:
-    """Makes images. Calibs and payloads (the steps of a pipeline) stay in memory from one image to the next."""
+    """Makes images. Calibs and payloads stay in memory from one image to the next."""
 
     def __init__(self) -> None:
         self._stores: dict[tuple[str, str], tuple[CalibCache, ResultsStore]] = {}

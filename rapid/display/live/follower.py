@@ -42,7 +42,7 @@ READ_TIMEOUT_S = 10.0
 """Timeout of a blocking read of the event stream."""
 
 BATCH_POLL_INTERVAL_S = 1.0
-"""Interval for polling a batch (the jobs of one pipeline on one exposure) while it waits for raw files.
+"""Interval for polling a batch while it waits for raw files.
 
 Polling is needed because the arrival of a raw raises no event.
 """

@@ -1,1 +1,1 @@
-"""The leading head's tasks for calibs (master biases, darks, flats): building them, and reprocessing earlier images."""
+"""The leading head's tasks for calibs: building them, and reprocessing earlier images."""

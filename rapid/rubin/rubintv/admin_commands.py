@@ -1,6 +1,6 @@
 """Execute the commands of the admin page of RubinTV, the Rubin Observatory's web display, and write their readbacks.
 
-The page sets a ``RUBINTV_CONTROL_`` key. The active head (the scheduling process) receives a keyspace event, deletes the
+The page sets a ``RUBINTV_CONTROL_`` key. The active head receives a keyspace event, deletes the
 key, changes the control state, and writes the *readback*: the new value, or the reason for a refusal, in
 ``<key>_READBACK``. It does so even if nothing changed, because the page waits for the readback.
 """

@@ -1,4 +1,4 @@
-"""Run the jobs of a batch (one pipeline on all detectors of an exposure) in child processes, without the job queue."""
+"""Run the jobs of a batch in child processes, without the job queue."""
 
 import asyncio
 import contextlib

@@ -97,7 +97,7 @@ class CampaignService:
         try:
             return await self._reader.query_redis(self._requests.read(record.request_id))
         except NotFoundError:
-            return record  # Redis was flushed, and the head (the role that enqueues jobs) has not restored the campaign yet.
+            return record  # Redis was flushed, and the head has not restored the campaign yet.
 
     async def resolve_nights(self, name: str, night_specs: list[str] | None) -> list[int]:
         """Return the nights that ``night_specs`` lists as days or ranges; without any, all nights of the campaign."""

@@ -1,7 +1,7 @@
 """HTTP routes for the Cluster page.
 
 An *order* is an operator command: restart a worker, change the number of workers, or retry or discard a failed job.
-Submitting one requires an access token. It is run by the head (the process that enqueues jobs) or by a supervisor (the
+Submitting one requires an access token. It is run by the head or by a supervisor (the
 process that starts workers).
 """
 
