@@ -28,6 +28,7 @@ def test_each_command_is_listed_once_under_a_heading_and_each_line_fits_a_termin
         "Processing:",
         "Operations:",
         "Roles:",
+        "Other commands:",
     ]
     assert sorted(line.split()[0] for line in lines if line.startswith(" ")) == sorted([*COMMANDS, "ingest"])
     assert max(map(len, lines)) <= 80
