@@ -333,7 +333,7 @@ spec:
   template:
     metadata:
       labels: {app.kubernetes.io/name: rapid, app.kubernetes.io/part-of: rapid, app.kubernetes.io/component: display,
-        rapid/formats: 0018-2}
+        rapid/formats: 0019-2}
       annotations: {prometheus.io/scrape: 'true'}
     spec:
       serviceAccountName: rapid-display
@@ -469,7 +469,7 @@ spec:
     matchLabels: {app.kubernetes.io/component: gather}
   template:
     metadata:
-      labels: {app.kubernetes.io/name: rapid, app.kubernetes.io/part-of: rapid, app.kubernetes.io/component: gather, rapid/formats: 0018-2}
+      labels: {app.kubernetes.io/name: rapid, app.kubernetes.io/part-of: rapid, app.kubernetes.io/component: gather, rapid/formats: 0019-2}
       annotations: {prometheus.io/scrape: 'true'}
     spec:
       serviceAccountName: rapid-gather
@@ -598,7 +598,7 @@ spec:
     matchLabels: {app.kubernetes.io/component: head}
   template:
     metadata:
-      labels: {app.kubernetes.io/name: rapid, app.kubernetes.io/part-of: rapid, app.kubernetes.io/component: head, rapid/formats: 0018-2}
+      labels: {app.kubernetes.io/name: rapid, app.kubernetes.io/part-of: rapid, app.kubernetes.io/component: head, rapid/formats: 0019-2}
       annotations: {prometheus.io/scrape: 'true'}
     spec:
       serviceAccountName: rapid-head
@@ -775,7 +775,7 @@ spec:
   template:
     metadata:
       labels: {app.kubernetes.io/name: rapid, app.kubernetes.io/part-of: rapid, app.kubernetes.io/component: publish,
-        rapid/formats: 0018-2}
+        rapid/formats: 0019-2}
       annotations: {prometheus.io/scrape: 'true'}
     spec:
       serviceAccountName: rapid-publish
@@ -901,19 +901,19 @@ spec:
 apiVersion: apps/v1
 kind: Deployment
 metadata:
-  name: rapid-rollback-0018-2
-  labels: {app.kubernetes.io/component: rollback, app.kubernetes.io/name: rapid, app.kubernetes.io/part-of: rapid, rapid/follows: 0018-2}
+  name: rapid-rollback-0019-2
+  labels: {app.kubernetes.io/component: rollback, app.kubernetes.io/name: rapid, app.kubernetes.io/part-of: rapid, rapid/follows: 0019-2}
   annotations: {argocd.argoproj.io/compare-options: IgnoreExtraneous, argocd.argoproj.io/sync-options: Prune=false}
 spec:
   replicas: 1
   revisionHistoryLimit: 1
   strategy: {type: Recreate}
   selector:
-    matchLabels: {app.kubernetes.io/component: rollback, rapid/follows: 0018-2}
+    matchLabels: {app.kubernetes.io/component: rollback, rapid/follows: 0019-2}
   template:
     metadata:
       labels: {app.kubernetes.io/component: rollback, app.kubernetes.io/name: rapid, app.kubernetes.io/part-of: rapid,
-        rapid/follows: 0018-2}
+        rapid/follows: 0019-2}
     spec:
       automountServiceAccountToken: false
       containers:
@@ -1026,7 +1026,7 @@ spec:
     matchLabels: {app.kubernetes.io/component: worker, rapid/group: backlog}
   template:
     metadata:
-      labels: {app.kubernetes.io/name: rapid, app.kubernetes.io/part-of: rapid, app.kubernetes.io/component: worker, rapid/formats: 0018-2,
+      labels: {app.kubernetes.io/name: rapid, app.kubernetes.io/part-of: rapid, app.kubernetes.io/component: worker, rapid/formats: 0019-2,
         rapid/group: backlog}
       annotations: {prometheus.io/scrape: 'true'}
     spec:
@@ -1170,7 +1170,7 @@ spec:
     matchLabels: {app.kubernetes.io/component: worker, rapid/group: science}
   template:
     metadata:
-      labels: {app.kubernetes.io/name: rapid, app.kubernetes.io/part-of: rapid, app.kubernetes.io/component: worker, rapid/formats: 0018-2,
+      labels: {app.kubernetes.io/name: rapid, app.kubernetes.io/part-of: rapid, app.kubernetes.io/component: worker, rapid/formats: 0019-2,
         rapid/group: science}
       annotations: {prometheus.io/scrape: 'true'}
     spec:
@@ -1310,7 +1310,7 @@ spec:
     matchLabels: {app.kubernetes.io/component: worker, rapid/group: wavefront}
   template:
     metadata:
-      labels: {app.kubernetes.io/name: rapid, app.kubernetes.io/part-of: rapid, app.kubernetes.io/component: worker, rapid/formats: 0018-2,
+      labels: {app.kubernetes.io/name: rapid, app.kubernetes.io/part-of: rapid, app.kubernetes.io/component: worker, rapid/formats: 0019-2,
         rapid/group: wavefront}
       annotations: {prometheus.io/scrape: 'true'}
     spec:

@@ -52,6 +52,7 @@ TINY_RUNS = {
     "last_word": TinyRun("--n 1 --workers 1", n_roles=4),
     "latency": TinyRun("--rounds 2 --idle 0.1"),
     "long_night": TinyRun("--frames 3 --repeats 1"),
+    "migration": TinyRun("--exposures 20 --written 2 --ccds 3"),
     "mosaic": TinyRun("--repeat 1 --without-matplotlib"),
     "next_visit": TinyRun("1"),
     "plan": TinyRun("--workers 1 --exposures 2 --cadence 1 --detectors 3", n_roles=3),

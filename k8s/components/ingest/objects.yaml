@@ -57,7 +57,7 @@ spec:
     matchLabels: {app.kubernetes.io/component: ingest}
   template:
     metadata:
-      labels: {app.kubernetes.io/name: rapid, app.kubernetes.io/part-of: rapid, app.kubernetes.io/component: ingest, rapid/formats: 0018-2}
+      labels: {app.kubernetes.io/name: rapid, app.kubernetes.io/part-of: rapid, app.kubernetes.io/component: ingest, rapid/formats: 0019-2}
       annotations: {prometheus.io/scrape: 'true'}
     spec:
       serviceAccountName: rapid-ingest

@@ -95,11 +95,11 @@ patches:
             persistentVolumeClaim: {claimName: rapid-products}
           - name: raws
             persistentVolumeClaim: {claimName: rapid-raws}
-- target: {kind: Deployment, name: rapid-rollback-0018-2}
+- target: {kind: Deployment, name: rapid-rollback-0019-2}
   patch: |
     apiVersion: apps/v1
     kind: Deployment
-    metadata: {name: rapid-rollback-0018-2}
+    metadata: {name: rapid-rollback-0019-2}
     spec:
       template:
         spec:

@@ -67,11 +67,11 @@ patches:
           - {name: kernels, image: 'ghcr.io/rapid-analysis/rapid-stack:0.10.0'}
           containers:
           - {name: rapid, image: 'ghcr.io/rapid-analysis/rapid-stack:0.10.0'}
-- target: {kind: Deployment, name: rapid-rollback-0018-2}
+- target: {kind: Deployment, name: rapid-rollback-0019-2}
   patch: |
     apiVersion: apps/v1
     kind: Deployment
-    metadata: {name: rapid-rollback-0018-2}
+    metadata: {name: rapid-rollback-0019-2}
     spec:
       template:
         spec:

@@ -86,11 +86,11 @@ patches:
               secretName: rapid-valkey-tls
               items:
               - {key: ca.crt, path: ca.crt}
-- target: {kind: Deployment, name: rapid-rollback-0018-2}
+- target: {kind: Deployment, name: rapid-rollback-0019-2}
   patch: |
     apiVersion: apps/v1
     kind: Deployment
-    metadata: {name: rapid-rollback-0018-2}
+    metadata: {name: rapid-rollback-0019-2}
     spec:
       template:
         spec:

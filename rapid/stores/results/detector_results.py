@@ -20,6 +20,7 @@ from rapid.stores.results.raw_changes import lock_changes
 from rapid.stores.results.schema import BATCH_COLUMNS
 from rapid.stores.results.sql import JsonText, SqlStore, cast_to_text, match_values, record_to_row, upsert
 from rapid.stores.results.trend_schema import queue_for_trends
+from rapid.stores.results.written_exposures import mark_written
 
 # These statements are built once, because they run for every CCD and building takes longer than executing them.
 _RESULT_KEYS = (*BATCH_COLUMNS, "detector")
@@ -137,6 +138,7 @@ class DetectorResultStore(SqlStore):
         result_key = connection.execute(_RESULT_ID, {name: row[name] for name in _RESULT_KEYS}).scalar_one()
         record_result_uses(connection, result_key, result)
         queue_for_trends(connection, result)
+        mark_written(connection, result.camera, [result.exposure])
 
     def results(
         self,

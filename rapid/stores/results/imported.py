@@ -23,6 +23,7 @@ from rapid.stores.results.feature_schema import (
 from rapid.stores.results.models import IMPORTED_PIPELINE, DetectorResult, ExposureSummary
 from rapid.stores.results.schema import detector_result, exposure_summary
 from rapid.stores.results.sql import JsonText, SqlStore, to_naive_utc, upsert
+from rapid.stores.results.written_exposures import mark_written
 
 RUN = "prompt"
 
@@ -83,6 +84,7 @@ class ImportedStore(SqlStore):
             for table, rows in rows_by_table.items():
                 if rows:
                     connection.execute(table.insert(), rows)
+            mark_written(connection, summaries[0].camera, (summary.exposure for summary in summaries))
         return n_replaced
 
     def put_baselines(self, day_obs: int, baselines: Collection[NightBaselines]) -> None:

@@ -33,6 +33,7 @@ from rapid.stores.results.raw_changes import lock_changes
 from rapid.stores.results.registry import CalibRegistry
 from rapid.stores.results.schema import BATCH_COLUMNS
 from rapid.stores.results.sql import cast_to_text, match_record, match_values, record_to_document, record_to_row, upsert
+from rapid.stores.results.written_exposures import mark_written
 
 __all__ = ["ResultsStore", "open_results"]
 
@@ -125,6 +126,7 @@ class ResultsStore(DetectorResultStore, FailureStore, CalibRegistry):
             count_change(connection, summary)
             mark_summary(connection, summary, DueWork.VERDICTS)
             mark_new_summary(connection, summary)
+            mark_written(connection, summary.camera, [summary.exposure])
 
     def add_to_summary(
         self,
@@ -182,6 +184,7 @@ class ResultsStore(DetectorResultStore, FailureStore, CalibRegistry):
             document = record_to_document(changed)
             connection.execute(schema.exposure_summary.update().where(is_same_version).values(document=document))
             count_change(connection, changed)
+            mark_written(connection, changed.camera, [changed.exposure])
             if changed.metrics != stored.metrics:
                 mark_summary(connection, changed, due)
             elif changed.verdict != stored.verdict or changed.products.get("mosaic") != stored.products.get("mosaic"):

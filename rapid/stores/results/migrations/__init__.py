@@ -16,9 +16,10 @@ from rapid.stores.results import (
     log_schema,
     schema,
     trend_schema,
+    written_exposures,
 )
 
-NEWEST_REVISION = "0018"
+NEWEST_REVISION = "0019"
 """The revision of the schema that this software reads and writes."""
 
 OLDEST_REVISION = "0009"
@@ -38,6 +39,7 @@ SCHEMAS = (
     journal_schema,
     log_schema,
     trend_schema,
+    written_exposures,
 )
 """The modules that define tables. Only those that are imported here are sure to be created."""
 

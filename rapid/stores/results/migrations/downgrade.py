@@ -10,7 +10,7 @@ from alembic.script import ScriptDirectory
 
 from rapid.errors import ConfigurationError
 from rapid.stores.results.migrations import RELEASE_REVISIONS
-from rapid.stores.results.migrations.progress import UnfinishedError
+from rapid.stores.results.migrations.progress import UnfinishedError, describe_positions
 from rapid.stores.results.migrations.upgrade import MIGRATION_LOCK, claim_file, configure_alembic, read_checked_progress
 from rapid.stores.results.sessions import list_other_roles
 
@@ -37,8 +37,9 @@ def downgrade(engine: sa.Engine, release: str, *, report: Callable[[str], None])
     """
     target = _find_revision(release)
     while (progress := read_checked_progress(engine)).revision and progress.revision > target:
-        positions = "".join(f", {table} up to row {key.strip('[]')}" for table, key in progress.positions)
-        report(f"undoing revision {progress.revision}{positions}")
+        with engine.connect() as connection:
+            positions = list(describe_positions(connection, progress))
+        report("; ".join([f"undoing revision {progress.revision}", *positions]))
         if engine.dialect.name == "sqlite":
             claim_file(engine, progress.revision, saves_copy=not progress.positions)
         with engine.begin() as connection, contextlib.suppress(UnfinishedError):

@@ -12,6 +12,7 @@ import structlog
 log = structlog.get_logger()
 
 Document = dict[str, Any]
+Converter = Callable[[Document, sa.Row[Any]], Document]
 
 BATCH_ROWS = 500
 """Number of rows that are read at a time."""
@@ -65,6 +66,16 @@ def read_progress(connection: sa.Connection) -> MigrationProgress:
     return MigrationProgress(revision, tuple(sorted(map(tuple, connection.execute(progress_table.select())))))
 
 
+def describe_positions(connection: sa.Connection, progress: MigrationProgress) -> Iterator[str]:
+    """Yield how many rows are done of each table that a revision has begun and not finished."""
+    for table_name, last_key in progress.positions:
+        keys = map(sa.column, sa.inspect(connection).get_pk_constraint(table_name)["constrained_columns"])
+        count = sa.select(sa.func.count()).select_from(sa.table(table_name))
+        n_done = connection.scalar(count.where(sa.tuple_(*keys) <= sa.tuple_(*json.loads(last_key))))
+        if n_done != (n_rows := connection.scalar(count)):
+            yield f"{n_done} of {n_rows} rows of {table_name} are done"
+
+
 class Conversion:
     """One transaction of a revision that converts rows.
 
@@ -82,6 +93,8 @@ class Conversion:
         keys: Sequence[str],
         columns: Sequence[sa.ColumnElement[Any]],
         condition: sa.ColumnElement[bool],
+        *,
+        n_rows: int | None = None,
     ) -> Iterator[sa.Row[Any]]:
         """Yield the keys and some columns of those rows that meet a condition, and that no transaction has dealt with.
 
@@ -97,7 +110,7 @@ class Conversion:
         while True:
             # A batch is a range of keys, so that its cost is bounded however few rows meet the condition.
             is_later = sa.tuple_(*key_columns) > sa.tuple_(*last_key) if last_key else sa.true()
-            next_keys = sa.select(*key_columns).where(is_later).order_by(*key_columns).limit(BATCH_ROWS)
+            next_keys = sa.select(*key_columns).where(is_later).order_by(*key_columns).limit(n_rows or BATCH_ROWS)
             if not (batch := self.connection.execute(next_keys).all()):
                 return
             last_key = list(batch[-1])
@@ -114,7 +127,7 @@ class Conversion:
     def rewrite_documents(
         self,
         table_name: str,
-        convert: Callable[[Document, sa.Row[Any]], Document],
+        convert: Converter,
         *,
         keys: Sequence[str] = ("id",),
         select: Callable[[sa.ColumnElement[str]], sa.ColumnElement[bool]] = lambda _text: sa.true(),
@@ -136,14 +149,33 @@ class Conversion:
         texts = [sa.cast(table.c[name], sa.Text).label(name) for name in ("document", *columns)]
         for row in self.scan(table, keys, texts, select(text)):
             key = dict(zip(keys, row, strict=False))
-            with leaving_damaged_row(table_name, key):
-                document = json.loads(row.document)
-                if (converted := convert(document, row)) != document:
-                    self.connection.execute(table.update().filter_by(**key).values(document=converted))
+            if (converted := _convert_row(table_name, key, row, convert)) is not None:
+                self.connection.execute(table.update().filter_by(**key).values(document=converted))
+
+    def rewrite_matching(self, table_name: str, convert: Converter, **values: object) -> None:
+        """Convert the column ``document`` of the few rows that have some values in indexed columns."""
+        table = sa.table(table_name, *map(sa.column, ("id", *values)), sa.column("document", sa.JSON))
+        query = sa.select(table.c.id, sa.cast(table.c.document, sa.Text).label("document")).filter_by(**values)
+        changes = [
+            {"row_id": row.id, "document": converted}
+            for row in self.connection.execute(query).all()
+            if (converted := _convert_row(table_name, {"id": row.id}, row, convert)) is not None
+        ]
+        if changes:
+            self.connection.execute(table.update().where(table.c.id == sa.bindparam("row_id")), changes)
 
     def finish(self) -> None:
         """Forget the positions in the tables."""
         progress_table.drop(self.connection)
+
+
+def _convert_row(table_name: str, key: object, row: sa.Row[Any], convert: Converter) -> Document | None:
+    """Return the new document of a row; None if it is unchanged or damaged."""
+    with leaving_damaged_row(table_name, key):
+        document = json.loads(row.document)
+        if (converted := convert(document, row)) != document:
+            return converted
+    return None
 
 
 @contextlib.contextmanager

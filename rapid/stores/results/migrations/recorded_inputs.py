@@ -12,6 +12,10 @@ ADDED_FIELDS = frozenset(
     {"settings", "packages", "excluded_amps", "failed_steps", "read_results", "step_metrics", "code"}
 )
 VERDICT_FIELDS = frozenset({"judgement", "reason", "advice", "since", "causes", "checks", "not_measured"})
+WRITTEN = sa.table("written_exposure", sa.column("camera"), sa.column("exposure"))
+
+BATCH_EXPOSURES = 5
+"""Number of exposures that are converted at a time. One of LSSTCam has two hundred results."""
 
 
 def _without_added_fields(provenance: dict[str, Any]) -> dict[str, Any]:
@@ -36,7 +40,12 @@ def remove_recorded_inputs() -> None:
     """Rewrite the results, the summaries and the calibs that have the record, and the campaigns that select by it."""
     conversion = Conversion(op.get_bind())
     conversion.rewrite_documents("request", _convert_request, select=lambda text: text.contains('"outdated"'))
-    conversion.rewrite_documents("exposure_summary", _convert)
-    for table_name in ("detector_result", "calib"):
-        conversion.rewrite_documents(table_name, _convert, select=lambda text: text.contains('"settings"'))
+    conversion.rewrite_documents("calib", _convert, select=lambda text: text.contains('"settings"'))
+    if sa.inspect(conversion.connection).has_table(
+        WRITTEN.name
+    ):  # An upgrade that was interrupted has written nothing.
+        for row in conversion.scan(WRITTEN, ("camera", "exposure"), [], sa.true(), n_rows=BATCH_EXPOSURES):
+            for table_name in ("exposure_summary", "detector_result"):
+                conversion.rewrite_matching(table_name, _convert, camera=row.camera, exposure=row.exposure)
+        op.drop_table(WRITTEN.name)
     conversion.finish()

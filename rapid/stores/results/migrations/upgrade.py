@@ -14,6 +14,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 import sqlalchemy as sa
+import structlog
 from sqlalchemy.exc import DBAPIError
 
 from rapid import __version__
@@ -32,8 +33,13 @@ from rapid.stores.results.sessions import list_other_versions
 if TYPE_CHECKING:
     from alembic.config import Config
 
+log = structlog.get_logger()
+
 STALL_TIMEOUT_S = 30.0
 """Time without any progress after which a process stops waiting for a migration."""
+
+PAGES_PER_REPORT = 250_000
+"""Number of SQLite's pages, about a gigabyte, after which the progress of a copy is logged."""
 
 RETRY_S = 0.2
 """Longest delay between two attempts to lock the database."""
@@ -167,12 +173,16 @@ def claim_file(engine: sa.Engine, revision: str, *, saves_copy: bool) -> None:
 
 
 def _save_copy(source: sqlite3.Connection, file: Path, copy: Path) -> None:
+    def report(_status: int, n_left: int, n_pages: int) -> None:
+        if n_left:
+            log.info("saving a copy of the results store", copy=str(copy), done=f"{1 - n_left / n_pages:.0%}")
+
     unfinished = copy.with_name(f".{copy.name}")
     try:
         unfinished.write_bytes(b"")
         shutil.copymode(file, unfinished)
         with contextlib.closing(sqlite3.connect(unfinished)) as target:
-            source.backup(target)
+            source.backup(target, pages=PAGES_PER_REPORT, progress=report)
         unfinished.replace(copy)
     except (OSError, sqlite3.Error) as error:
         raise OSError(f"it was not upgraded, because its copy {copy} could not be saved: {error}") from error

@@ -26,7 +26,7 @@ from rapid.stores.nightlog.store import NightLog
 from rapid.stores.results import migrations
 from rapid.stores.results.damaged_rows import NOTE_METRIC
 from rapid.stores.results.engine import migrate_store, needs_migration, take_store_back
-from rapid.stores.results.migrations import METADATA, NEWEST_REVISION, progress, upgrade
+from rapid.stores.results.migrations import METADATA, NEWEST_REVISION, progress, recorded_inputs, upgrade
 from rapid.stores.results.models import CalibState, ExposureSummary
 from rapid.stores.results.observer_limits import ObserverLimitStore
 from rapid.stores.results.store import open_results
@@ -285,7 +285,7 @@ def test_going_back_restores_every_row_of_0_10(is_interrupted, url, monkeypatch)
     migrate_store(url)
 
     def interrupt(line: str) -> None:
-        if "up to row" in line:
+        if line.startswith("undoing revision 0017"):  # The first transaction has ended in that revision.
             raise InterruptedError
 
     if is_interrupted:
@@ -302,11 +302,31 @@ def test_going_back_restores_every_row_of_0_10(is_interrupted, url, monkeypatch)
 def test_going_back_removes_the_fields_of_a_verdict_that_0_10_refuses(file):
     load_archived_store(file, VERSION_0_10)
     migrate_store(file)
+    with open_results(file) as results:
+        for summary in results.summaries(CAMERA):
+            results.add_to_summary(summary, timings={"plots_s": 1.0})
     execute(file, "UPDATE exposure_summary SET document = json_set(document, '$.verdict.placement', 1)")
     take_store_back(file, "0.10.0", report=print)
     documents = [document for (document,) in execute(file, "SELECT document FROM exposure_summary")]
     assert any("judgement" in document for document in documents)
     assert not any("placement" in document for document in documents)
+
+
+def test_going_back_converts_only_the_exposures_that_were_written_since_the_upgrade(url, monkeypatch):
+    load_archived_store(url, VERSION_0_10)
+    with closing(open_migrated(url)) as results:
+        result = results.results_of(results.summaries(CAMERA)[0])[0]
+        result.provenance.settings = {"isr": "new"}
+        results.put_result(result)
+
+    convert, exposures = recorded_inputs._convert, set()
+    monkeypatch.setattr(
+        recorded_inputs, "_convert", lambda document, row: exposures.add(document["exposure"]) or convert(document, row)
+    )
+    take_store_back(url, "0.10.0", report=print)
+    assert exposures == {result.exposure}
+    with closing(open_migrated(url)) as results:
+        assert not any(stored.provenance.settings for stored in results.results(result.exposure))
 
 
 def test_a_store_does_not_go_back_under_a_role_or_in_a_dry_run(url):
