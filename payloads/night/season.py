@@ -7,7 +7,7 @@ from pydantic import Field
 
 from payloads.measured import get_number
 from payloads.night.exposures import NightExposure, find_check
-from payloads.night.graded import ReportedExposure, describe_exposure, measured_fwhm
+from payloads.night.graded import ReportedExposure, describe_exposure, get_star_shape, measured_fwhm
 from payloads.night.models import ReportModel
 from payloads.night.targets import CountedExposure, TargetTime, add_up_targets, is_survey, make_target_test
 from payloads.night.totals import NightOfExposures, get_computed_grade
@@ -98,7 +98,8 @@ def may_be_calibration(exposure: NightExposure) -> bool:
     """Return whether an exposure has neither an image type nor stars. It may be a dark or a flat, so it is no reject."""
     causes = exposure.verdict.causes_to_correct if exposure.verdict else ()
     shows_sky = any(cause.kind in CAUSES_OF_SKY or (cause.kind, cause.variant) == HIDDEN_BY_CLOUD for cause in causes)
-    return exposure.image_type == "unknown" and exposure.metrics.get("psf_sigma_px_median") is None and not shows_sky
+    has_stars = get_star_shape(exposure, "psf_sigma_px_median") is not None
+    return exposure.image_type == "unknown" and not has_stars and not shows_sky
 
 
 def grade_exposures(

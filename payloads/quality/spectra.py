@@ -57,7 +57,7 @@ def _has_spectral_lines(cells: NDArray[np.float32]) -> bool:
 
 def looks_like_spectrum(image: NDArray[np.float32]) -> bool:
     """Return whether an image shows a spectrum. Hot pixels and bad columns of up to two pixels are ignored."""
-    if min(image.shape) < 4 * N_BANDS:
+    if min(image.shape) < 2 * N_BANDS:
         return False
     step = max(min(image.shape) // (2 * SIDE_CELLS), 1)
     filtered = cv2.medianBlur(np.nan_to_num(image[::step, ::step]), 5)

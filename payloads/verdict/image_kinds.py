@@ -1,4 +1,4 @@
-"""Decide for each series what its images show: stars, spectra, flats, or an object that the telescope follows.
+"""Decide for each series what its images show: stars, spectra, flats, darks, or an object that the telescope follows.
 
 One image only casts a vote. Thick cloud leaves nothing but the pattern of the sensor, which can look like a spectrum, and
 the lines of an arc can look like doubled stars. An exposure that departs from its series has lost something, and is graded
@@ -10,12 +10,15 @@ from collections.abc import Callable, Hashable, Sequence
 from enum import Enum, auto
 from typing import NamedTuple
 
+from payloads.gaussian import MAX_HIT_FWHM_PX
 from payloads.quality.area_grid import MIN_SCENERY_FRACTION
 from payloads.verdict.estimators import MIN_BASELINE_EXPOSURES
+from payloads.verdict.features.groups.stars import SourceFeatures
 from payloads.verdict.features.models import Features
 from payloads.verdict.identity_cache import cache_by_identity
 from payloads.verdict.star_shapes import has_rings, has_trails
 from rapid.base.runtime.iterables import group_by
+from rapid.definitions.exposure.models import ImageType
 
 FEW_SOURCES = 12
 """Number of sources that dust, hot pixels or the pieces of a spectrum can give."""
@@ -31,12 +34,14 @@ class ImageKind(Enum):
     """What the images of a series show.
 
     A series ``AMONG_SPECTRA`` is from a spectrograph, but has no recognised spectrum itself. It may show faint lines.
+    A series of ``DARKS`` has no image type, and shows nothing but warm pixels and hits. Thick cloud can look the same.
     """
 
     STARS = auto()
     SPECTRA = auto()
     AMONG_SPECTRA = auto()
     FLATS = auto()
+    DARKS = auto()
     TRACKED_OBJECT = auto()
 
 
@@ -48,6 +53,7 @@ class _Vote(Enum):
     SOURCE_AMONG_TRAILS = auto()
     SPECTRUM = auto()
     FLAT = auto()
+    DARK = auto()
     TOO_LITTLE = auto()
 
 
@@ -55,6 +61,7 @@ class _Ballot(NamedTuple):
     """The vote of an exposure, and the groups in which it counts."""
 
     vote: _Vote
+    may_be_dark: bool
     series: Hashable
     setup: Hashable
     night: int
@@ -79,6 +86,16 @@ def _is_smooth(record: Features) -> bool:
     return not has_shapes and sources.n_sources <= MAX_FLAT_DETECTIONS * record.electronics.n_results
 
 
+def _may_be_dark(record: Features) -> bool:
+    """Return whether an image has no type, many warm pixels, and no source that is wider than a hit or known."""
+    psf, sources, sky = record.psf, record.sources, record.background
+    if record.setup.image_type != ImageType.UNKNOWN or sources is None or sky is None or not sky.speckled_fraction:
+        return False
+    has_shapes = has_rings(record) or has_trails(record) or sources.extended_fraction >= MIN_SCENERY_FRACTION
+    are_hits = psf is None or psf.fwhm_px < MAX_HIT_FWHM_PX or record.may_show_only_hits
+    return are_hits and not (has_shapes or sources.is_recognised or record.is_spectrum)
+
+
 def _vote(record: Features) -> _Vote:
     psf, sources = record.psf, record.sources
     if record.is_spectrum and record.spectrum is None:
@@ -99,11 +116,19 @@ def _vote(record: Features) -> _Vote:
 @cache_by_identity
 def _read_ballot(record: Features) -> _Ballot:
     setup = record.day_obs, record.setup.configuration
-    return _Ballot(_vote(record), (setup, record.setup.target, record.setup.exposure_time_s), setup, record.day_obs)
+    series = setup, record.setup.target, record.setup.exposure_time_s
+    return _Ballot(_vote(record), _may_be_dark(record), series, setup, record.day_obs)
 
 
 def _count_votes(ballots: Sequence[_Ballot], key: Callable[[_Ballot], Hashable]) -> dict[Hashable, Counter[_Vote]]:
-    return {name: Counter(ballot.vote for ballot in group) for name, group in group_by(ballots, key).items()}
+    return {name: _count_group(group) for name, group in group_by(ballots, key).items()}
+
+
+def _count_group(ballots: Sequence[_Ballot]) -> Counter[_Vote]:
+    """Return the votes of a group. Clusters of warm pixels can pass for sharp stars, but only stars recur."""
+    if len(ballots) > 1 and all(ballot.may_be_dark for ballot in ballots):
+        return Counter({_Vote.DARK: len(ballots)})
+    return Counter(ballot.vote for ballot in ballots)
 
 
 def _count_stars(votes: Counter[_Vote]) -> int:
@@ -123,6 +148,8 @@ def _elect(series: Counter[_Vote], setup: Counter[_Vote], night: Counter[_Vote])
     n_tracked = series[_Vote.SOURCE_AMONG_TRAILS]
     if n_tracked >= MIN_BASELINE_EXPOSURES and 2 * n_tracked > series.total():
         return ImageKind.TRACKED_OBJECT
+    if (series[_Vote.DARK] or setup[_Vote.DARK]) and not night[_Vote.SPECTRUM]:
+        return ImageKind.DARKS
     if series[_Vote.ROUND_STARS]:
         return ImageKind.STARS
 
@@ -155,6 +182,8 @@ def conform_to_kind(record: Features, kind: ImageKind | None) -> Features:
         return _as_spectrum(record)
     if kind is ImageKind.AMONG_SPECTRA and not _has_round_stars(record):
         return _as_unmeasured(record)
+    if kind is ImageKind.DARKS:
+        return _as_dark(record)
     if kind is ImageKind.TRACKED_OBJECT:
         return _as_tracked_object(record)
     return _as_stars(record) if record.is_spectrum else record
@@ -163,6 +192,12 @@ def conform_to_kind(record: Features, kind: ImageKind | None) -> Features:
 @cache_by_identity
 def _as_stars(record: Features) -> Features:
     return record.model_copy(update={"is_spectrum": False})
+
+
+@cache_by_identity
+def _as_dark(record: Features) -> Features:
+    sources = SourceFeatures(n_sources=0, n_stars=0)
+    return record.model_copy(update={"sources": sources, "psf": None, "photometry": None, "regions": {}})
 
 
 @cache_by_identity

@@ -295,6 +295,8 @@ def _explain_missing_psf(signals: Signals) -> str:
         if not features.electronics.has_details:
             return "there are no measurements of stars"
         return "no pipeline has measured stars" if features.electronics.n_results else "no CCD has a result yet"
+    if signals.counts.is_in_series_of_darks:
+        return "it may be a dark: it has no image type, and its series shows nothing but warm pixels and cosmic rays"
     if signals.counts.has_lost_light and sources.n_stars:
         return "too little light is left to measure the stars"
     if signals.counts.are_too_sharp:

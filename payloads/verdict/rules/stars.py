@@ -92,6 +92,8 @@ def find_no_stars(signals: Signals) -> Finding | None:
     is_spectrum = signals.features.is_spectrum or signals.features.spectrum is not None
     if (counts.are_stars_expected or is_spectrum) and signals.light.is_hidden_by_cloud:
         return _count_stars(signals, "cloud")
+    if is_spectrum and signals.features.spectrum is None:  # Only the series shows it, and it may be of a lamp.
+        return _count_stars(signals, "lost_spectrum")
     if is_spectrum and sources.n_sources and not sources.is_blank:
         return Finding("faint_spectrum", [Evidence(what="First order", value="hardly above the noise")])
     if is_spectrum:

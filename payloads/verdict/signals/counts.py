@@ -46,8 +46,8 @@ class CountSignals:
         Whether stars were looked for, and neither they nor rings were found.
     has_lost_light
         Whether so little light is left that the shapes of its sources are not believed.
-    is_in_series_of_stars, is_in_series_of_flats
-        Whether its series shows stars, trailed or not, and whether it shows flats.
+    is_in_series_of_stars, is_in_series_of_flats, is_in_series_of_darks
+        Whether its series shows stars, trailed or not, or flats, or what may be darks.
     are_too_sharp
         Whether its sources are sharper than this camera's stars can be.
     """
@@ -67,6 +67,7 @@ class CountSignals:
         self.has_lost_light = night.has_lost_light
         self.is_in_series_of_stars = night.kind in {ImageKind.STARS, ImageKind.TRACKED_OBJECT}
         self.is_in_series_of_flats = night.kind is ImageKind.FLATS
+        self.is_in_series_of_darks = night.kind is ImageKind.DARKS
         self.are_too_sharp = bool(night.table.is_too_sharp[night.index])
 
     @property

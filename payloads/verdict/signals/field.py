@@ -87,10 +87,20 @@ class FieldSignals:
             # Unknown optics may always be blurred at the edge, so a baseline is needed. A sweep has none, because each
             # of its positions puts another part of a tilted or curved field into focus.
             has_baseline = deviation.n > 0 or has_optical_design(self._night.features.setup.camera)
-            return has_baseline and self._focus.sweep is None
+            return has_baseline and self._focus.sweep is None and not self._is_blur_shared()
         if kind is RegionKind.SHADOW:  # The sky around an extended target looks like a shadow, but does not change.
             return self._sky.uneven_change is None or self._sky.uneven_change.is_darker
         return kind is not RegionKind.GLOW or self._is_stray_light(region)
+
+    def _is_blur_shared(self) -> bool:
+        """Return whether this is the first exposure of its stars, and the next one is blurred in the same parts.
+
+        That one is measured against this one, so it has a blurred region only if the two differ.
+        """
+        night = self._night
+        later = night.peers.comparable & night.peers.same_system & ~night.peers.earlier
+        losses = night.table.blurred_loss[later & (night.table.is_recognised == 1)]
+        return not night.features.has_tied_photometry and len(losses) > 0 and losses[0] == 0
 
     def _is_stray_light(self, glow: Region) -> bool:
         if self._sky.uneven_change is not None:

@@ -52,6 +52,7 @@ def test_the_images_that_acquire_a_target_leave_its_spectra_as_they_are():
 def test_a_blank_frame_among_spectra_has_lost_its_spectrum():
     verdict = judge_last([make_starless(0, is_spectrum=True), make_starless(1, sources={"is_blank": True})])
     assert (verdict.judgement, verdict.main_cause_title) == ("bad", "No spectrum")
+    assert "or far fainter" in verdict.reason  # A search for stars does not find faint lines.
 
 
 @pytest.mark.parametrize(("n_with_point", "cause"), [(5, "moving_target"), (2, "tracking"), (0, "tracking")])
@@ -107,3 +108,36 @@ def test_a_smooth_bright_frame_among_rings_is_no_flat():
     live, hindsight = judge_series([lit, *(make_starless(index, sources=rings) for index in (1, 2))])
     assert live[0].main_cause == "looks_like_flat"
     assert "looks_like_flat" not in reported(hindsight[0])
+
+
+def make_dark(index, *, n_hits=0, image_type="unknown", is_recognised=None):
+    """Return an exposure with many warm pixels, of which some clusters have been measured as sharp stars."""
+    groups = {"setup": {"image_type": image_type}, "background": {"speckled_fraction": 0.01}}
+    if not n_hits:
+        return make_starless(index, sources={"n_sources": 20}, **groups)
+    sources = {"n_sources": 30, "n_stars": n_hits, "is_recognised": is_recognised}
+    return make_features(index, fwhm=0.8, system=index + 1, sources=sources, **groups)
+
+
+def test_darks_without_a_type_are_decided_for_their_series():
+    _, hindsight = judge_series([make_dark(0, n_hits=18), make_dark(1), make_dark(2, n_hits=10, is_recognised=False)])
+    assert {verdict.judgement for verdict in hindsight} == {"cannot_tell"}
+    assert all("may be a dark" in verdict.reason for verdict in hindsight)
+
+
+@pytest.mark.parametrize(
+    "second", [{"is_recognised": True}, {"image_type": "science"}], ids=["they recur", "it has a type"]
+)
+def test_sharp_stars_among_warm_pixels_are_no_darks(second):
+    assert judge_last([make_dark(0, n_hits=18), make_dark(1, n_hits=18, **second)]).judgement == "good"
+
+
+def test_a_soft_corner_that_the_next_exposures_share_is_no_fault_of_the_first():
+    corner = {"blurred": {"loss": {"value": 0.2, "error": 0.01}, "extent": 0.5, "unusable": 0.125}}
+    system = make_features(0).exposure_id
+    first = make_features(0, system=system, regions=corner)
+    tied = [make_features(index, system=system, sources={"is_recognised": True}) for index in (1, 2, 3)]
+    assert judge_series([first, *tied])[1][0].judgement == "good"
+
+    other_fields = [make_features(index, system=make_features(index).exposure_id) for index in (1, 2, 3)]
+    assert judge_series([first, *other_fields])[1][0].main_cause == "blur"
