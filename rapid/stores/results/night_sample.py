@@ -15,8 +15,10 @@ from payloads.verdict.features.models import IDS_PER_EPOCH, Features
 
 N_NEWEST, N_SAMPLED = 40, 80
 """A sample has the `N_NEWEST` nearest exposures, and at most `N_SAMPLED` others."""
+N_ADDED_AT_ONCE = 16
+"""Minimum number of exposures by which the shared sample of a long night advances. Each time, all are judged again."""
 CLEARLY_SHARPER_RATIO = 0.9
-"""FWHM of a night's last exposures, relative to the best lasting one before, below which they concern all others."""
+"""FWHM of a night's newest exposures, relative to the best lasting one before, below which they concern all others."""
 
 
 def _choose_step(n_others: int) -> int:
@@ -68,7 +70,7 @@ class WholeNightSample:
     Attributes
     ----------
     newest
-        The ids of the exposures after the last complete step.
+        The ids of the exposures that the shared sample has not reached yet.
     """
 
     def __init__(
@@ -78,16 +80,19 @@ class WholeNightSample:
         self._ids = [position % IDS_PER_EPOCH for position in self._positions]
 
         step = _choose_step(len(positions) - 1)
-        end = len(positions) // step * step
+        n_at_once = 1 if step == 1 else max(step, N_ADDED_AT_ONCE)
+        end = len(positions) // n_at_once * n_at_once
         n_kept = bisect_left(self._positions, positions[end]) if end < len(positions) else len(self._ids)
         indices = range(n_kept)
         evenly = {bisect_left(self._positions, positions[index]) for index in _sample_evenly(end, step)} - {n_kept}
         self._shared = sorted({*indices[:N_LASTING_EXPOSURES], *evenly, *indices[-N_LASTING_EXPOSURES:]})
         self.newest = frozenset(self._ids[n_kept:])
 
-        last = range(len(self._ids))[-N_LASTING_EXPOSURES:]
-        if self.newest and _are_sharper(read(self._list_ids(last)), read(self._list_ids(self._shared))):
-            self._shared = sorted({*self._shared, *last})
+        if self.newest:
+            candidates = range(len(self._ids))[-max(len(self.newest), N_LASTING_EXPOSURES) :]
+            sharpest = sorted(read(self._list_ids(candidates)), key=_read_fwhm_px)[:N_LASTING_EXPOSURES]
+            if _are_sharper(sharpest, read(self._list_ids(self._shared))):
+                self._shared = sorted({*self._shared, *(self._ids.index(one.exposure_id) for one in sharpest)})
         self._shared_ids = self._list_ids(self._shared)
 
     def _list_ids(self, indices: Sequence[int]) -> list[int]:
@@ -105,8 +110,12 @@ class WholeNightSample:
         return before + self._ids[start:index] + self._ids[index + is_kept : start + width] + after
 
 
+def _read_fwhm_px(record: Features) -> float:
+    return record.psf.fwhm_px if record.psf else math.inf
+
+
 def _are_sharper(last: Sequence[Features], others: Sequence[Features]) -> bool:
     """Return whether some exposures all have stars that are clearly sharper than any lasting state of the others."""
-    widest = max((record.psf.fwhm_px if record.psf else math.inf for record in last), default=math.inf)
+    widest = max(map(_read_fwhm_px, last), default=math.inf)
     n_as_sharp = sum(CLEARLY_SHARPER_RATIO * record.psf.fwhm_px <= widest for record in others if record.psf)
     return math.isfinite(widest) and n_as_sharp < N_LASTING_EXPOSURES

@@ -78,6 +78,7 @@ def small_samples(monkeypatch):
     """Make a night of twenty exposures a long one."""
     monkeypatch.setattr(night_sample, "N_NEWEST", 4)
     monkeypatch.setattr(night_sample, "N_SAMPLED", 4)
+    monkeypatch.setattr(night_sample, "N_ADDED_AT_ONCE", 4)
     monkeypatch.setattr("rapid.stores.results.features.MAX_SAME_FIELD_EXPOSURES", 4)
 
 
