@@ -12,11 +12,13 @@ The argument ``status`` has that of `payloads.quality.binning` for each block. O
 import math
 from typing import NamedTuple
 
+import cv2
 import numpy as np
 import sep
 from numpy.typing import NDArray
 
 from payloads.isr.statistics import clipped_statistics
+from payloads.quality.binning import average_blocks
 from payloads.quality.kernels import average_in_fours, subtract_level
 from payloads.quantiles import median
 
@@ -111,6 +113,17 @@ def _measure_mesh(
     return BackgroundMesh(level_map, stride, level_map[::half, ::half].copy(), float(background.globalrms))
 
 
+def _measure_in_fours(blocks: NDArray[np.float32], status: NDArray[np.uint8], *, cell: int) -> NDArray[np.float32]:
+    """Return the level of unfiltered cells at every block. It is measured on means of 2x2 blocks, in a third of the time."""
+    means = average_blocks(blocks, 2)
+    height, width = (2 * side for side in means.shape)
+    rows = status[0:height:2] | status[1:height:2]
+    mesh = _measure_mesh(means, rows[:, 0:width:2] | rows[:, 1:width:2], cell=cell // 2, stride=1, filter_cells=1)
+    level_map = np.asarray(cv2.resize(mesh.level_map, (width, height)), np.float32)
+    missing = (0, blocks.shape[0] - height), (0, blocks.shape[1] - width)
+    return level_map if level_map.shape == blocks.shape else np.pad(level_map, missing, mode="edge")
+
+
 def subtract_background(
     blocks: NDArray[np.float32], status: NDArray[np.uint8], *, cell: int, out: NDArray[np.float32]
 ) -> BackgroundMesh:
@@ -147,12 +160,14 @@ def subtract_diffuse_light(
     block_px: int,
     scatter: float,
     max_noise: float = math.inf,
+    has_compact_stars: bool = False,
 ) -> bool:
     """Move diffuse light from ``blocks`` to the map of ``mesh``, in place; return whether there was any.
 
     The light is measured in cells of the side ``cell``, without the median filter. Images in which it does not fill a
     large part are not changed. ``block_px`` is the side of a block, and ``scatter`` is from
     `measure_block_scatter`. ``max_noise`` is the noise of a block, if that is known from the single pixels.
+    If the image ``has_compact_stars``, they leave enough sky in a cell for its blocks to be averaged first.
     """
     noise = min(_measure_noise_from_differences(blocks, status), max_noise)
     if not 0.0 < noise < scatter:
@@ -161,7 +176,10 @@ def subtract_diffuse_light(
     if not weight:
         return False
     stride = min(mesh.stride, 2)  # small cells need all the blocks that they can get
-    diffuse_light = _measure_mesh(blocks, status, cell=cell, stride=stride, filter_cells=1).level_map
+    if has_compact_stars and stride == 1 and cell >= 2 * MIN_CELL_BLOCKS:
+        diffuse_light = _measure_in_fours(blocks, status, cell=cell)
+    else:
+        diffuse_light = _measure_mesh(blocks, status, cell=cell, stride=stride, filter_cells=1).level_map
     diffuse_light *= np.float32(weight)
     subtract_level(blocks, status[:0], diffuse_light, stride, blocks)
     mesh.level_map[...] += diffuse_light[:: mesh.stride // stride, :: mesh.stride // stride]

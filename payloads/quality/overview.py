@@ -45,6 +45,8 @@ class CoarseImage:
         The sky level without a bias that was left in the image, and the noise of a cell.
     mask
         The mask planes at full resolution.
+    has_knots
+        Whether a nebula has left structure in ``pixels`` that even the finest mesh could not follow.
     """
 
     pixels: NDArray[np.float32]
@@ -54,6 +56,7 @@ class CoarseImage:
     level: float
     noise: float
     mask: NDArray[np.int32] | None
+    has_knots: bool = False
 
     def is_saturated_along(self, start: complex, end: complex) -> bool:
         """Return whether much of a line is saturated; its ends are cells, as column + 1j * row."""
@@ -88,7 +91,8 @@ def make_overview(sky: SkyBackground, mask: NDArray[np.int32] | None, *, n_ccds:
     diffuse = np.asarray(cv2.morphologyEx(cv2.blur(pixels, (3, 3)), cv2.MORPH_OPEN, square), dtype=np.float32)
     level = min(sky.level, MAX_PLAUSIBLE_GAIN * (sky.noise or math.inf) ** 2)
     background = np.asarray(cv2.resize(sky.level_map, (width, height)), dtype=np.float32)
-    return CoarseImage(pixels, diffuse, background, factor * sky.bin_factor, level, sky.block_noise / factor, mask)
+    cell_px, noise = factor * sky.bin_factor, sky.block_noise / factor
+    return CoarseImage(pixels, diffuse, background, cell_px, level, noise, mask, has_knots=sky.is_refined)
 
 
 def measure_extended_fraction(overview: CoarseImage | None, sky: SkyBackground) -> float | None:

@@ -220,7 +220,14 @@ def measure_sky(
             if not is_refined:
                 break
         if not subtract_diffuse_light(
-            binned, status, mesh, cell=fine_box_px // factor, block_px=factor, scatter=scatter, max_noise=max_noise
+            binned,
+            status,
+            mesh,
+            cell=fine_box_px // factor,
+            block_px=factor,
+            scatter=scatter,
+            max_noise=max_noise,
+            has_compact_stars=refines_rough_sky,
         ):
             break
         has_diffuse_light, scatter = True, measure_block_scatter(binned, status)

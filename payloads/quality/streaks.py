@@ -55,6 +55,8 @@ MAX_NEAR_AXIS_SLOPE = 0.15
 """Slope against an axis up to which the search for streaks may have discarded a short line."""
 SHOULDER_RANGE = (0.05, 0.8)
 """Range of heights, relative to its ridge, that a line of starlight has on both sides. Bad columns end abruptly."""
+MIN_KNOT_RATIO, KNOT_CELLS = 2.0, 25
+"""Height of a line on a nebula relative to the mean amplitude of the knots, and the side of the square that gives this."""
 
 
 class Line(NamedTuple):
@@ -207,8 +209,12 @@ def _has_soft_edges(image: NDArray[np.float32], line: Line) -> bool:
     return 2 * n_soft > N_SEGMENTS
 
 
-def _find_threshold(overview: CoarseImage) -> float:
-    return max(LINE_SIGMA * overview.noise, MIN_CONTRAST * overview.level)
+def _mark_bright(overview: CoarseImage, narrow_features: NDArray[np.float32]) -> NDArray[np.bool_]:
+    """Return the cells that may be on a line. The features have a median of zero."""
+    is_bright = narrow_features > max(LINE_SIGMA * overview.noise, MIN_CONTRAST * overview.level)
+    if overview.has_knots:  # They would fill the Hough transform with lines, which takes longer than all else.
+        is_bright &= narrow_features > MIN_KNOT_RATIO * cv2.blur(np.abs(narrow_features), (KNOT_CELLS, KNOT_CELLS))
+    return is_bright
 
 
 def _find_min_length(overview: CoarseImage) -> float:
@@ -221,7 +227,7 @@ def find_lines_along_axes(overview: CoarseImage, image: NDArray[np.float32], *, 
     Most cameras are aligned with the sky, so this is the direction in which stars trail when the mount stops.
     """
     narrow_features = overview.pixels - overview.diffuse
-    is_bright = narrow_features > _find_threshold(overview) + median(narrow_features[::4, ::4].ravel())
+    is_bright = _mark_bright(overview, narrow_features - np.float32(median(narrow_features[::4, ::4].ravel())))
 
     lines = list(known)
     px = overview.cell_px
@@ -262,7 +268,7 @@ def find_streaks(
     # would slow the search. It also removes the bias of the diffuse light, whose minimum filter follows noise dips.
     for half_image in np.array_split(narrow_features, min(2, len(narrow_features))):
         half_image -= medians(half_image[::4].T)
-    is_bright = narrow_features > _find_threshold(overview)
+    is_bright = _mark_bright(overview, narrow_features)
     min_length = _find_min_length(overview)
     lines = [
         (start, end)

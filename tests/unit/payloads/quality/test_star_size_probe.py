@@ -1,12 +1,15 @@
 """A large image is searched in blocks that suit its stars, and no stars are lost by that."""
 
+from unittest.mock import Mock
+
 import cv2
 import numpy as np
 import pytest
 
 from payloads.gaussian import SIGMA_TO_FWHM
-from payloads.quality import star_size_probe
+from payloads.quality import star_size_probe, streaks
 from payloads.quality.measure import QualitySettings, measure_quality
+from payloads.quality.overview import make_overview
 from payloads.quality.star_size_probe import ProbedStars, probe_stars
 from tests.support.small_cameras import make_sky
 
@@ -60,15 +63,29 @@ def test_an_image_without_stars_is_not_binned(level):
     assert probe_stars(make_image(3.5, n_stars=0) * np.float32(level / 400.0), None) == ProbedStars()
 
 
-@pytest.mark.parametrize("fwhm_px", [1.8, 3.6])
-@pytest.mark.parametrize("level", [1000.0, 3000.0])
-def test_stars_on_a_knotty_nebula_are_found_in_one_search(fwhm_px, level):
-    rng = np.random.default_rng(3)
+def make_knotty_nebula(fwhm_px, level, *, seed=3):
+    rng = np.random.default_rng(seed)
     knots = sum(
         cv2.resize(rng.standard_normal((1024 // side,) * 2), SHAPE, interpolation=cv2.INTER_CUBIC) * (side / 256) ** 0.6
         for side in (8, 16, 32, 64, 128, 256)
     )
-    image = make_image(fwhm_px) + rng.poisson(level * np.exp(0.7 * knots)).astype(np.float32)
+    return make_image(fwhm_px) + rng.poisson(level * np.exp(0.7 * knots)).astype(np.float32)
+
+
+@pytest.mark.parametrize(("streak_e", "n_streaks"), [(0.0, 0), (2000.0, 1)])
+def test_the_knots_of_a_nebula_propose_no_lines_and_hide_no_streak(monkeypatch, streak_e, n_streaks):
+    streak = cv2.line(np.zeros(SHAPE, np.float32), (0, 200), (1023, 700), (streak_e,), 3)
+    image = make_knotty_nebula(3.6, 1000.0) + cv2.GaussianBlur(streak, (0, 0), 1.0)
+    overview = make_overview(measure(image, probe_stars(image, None))[0].sky, None)
+    monkeypatch.setattr(streaks, "_measure_ridge", measure_ridge := Mock(wraps=streaks._measure_ridge))
+    assert streaks.find_streaks(overview, image).n == n_streaks
+    assert measure_ridge.called is bool(n_streaks)
+
+
+@pytest.mark.parametrize("fwhm_px", [1.8, 3.6])
+@pytest.mark.parametrize("level", [1000.0, 3000.0])
+def test_stars_on_a_knotty_nebula_are_found_in_one_search(fwhm_px, level):
+    image = make_knotty_nebula(fwhm_px, level)
     quality, measured_px = measure(image, probe_stars(image, None))
     assert quality.sky.is_refined
     assert measured_px == pytest.approx(fwhm_px, rel=0.05)
