@@ -14,6 +14,7 @@ from typing import Annotated, Any, Self
 
 from pydantic import Field, PrivateAttr, ValidationError, ValidationInfo, field_validator, model_validator
 
+from payloads.verdict.features.groups.record import Estimate
 from payloads.verdict.grades import LimitedQuantity
 from rapid.base.runtime.live_files import LiveFiles
 from rapid.base.text.known_names import find_misspelled, suggest_names
@@ -236,6 +237,14 @@ class Thresholds(FiniteFrozenModel):
     def is_significant(self, excess: float, error: float) -> bool:
         """Return whether an excess stands out from its uncertainty."""
         return excess > self.significance * error
+
+    def stands_out(self, estimate: Estimate) -> bool:
+        """Return whether a measured excess is significant."""
+        return self.is_significant(estimate.value, estimate.error)
+
+    def is_real_loss(self, loss: float, excess: float, error: float) -> bool:
+        """Return whether a loss is large enough to count, and the excess that shows it is significant."""
+        return loss >= self.min_loss and self.is_significant(excess, error)
 
 
 class Requirements(FiniteFrozenModel):

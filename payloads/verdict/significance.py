@@ -36,7 +36,7 @@ def weigh_finding(kind: CauseKind, finding: Finding, signals: Signals) -> Standi
 
     thresholds, loss = signals.thresholds, round(min(finding.loss, MAX_LOSS), 3)
     excess, error = _measure_excess(loss, finding, signals)
-    if loss < thresholds.min_loss or not thresholds.is_significant(excess, error):
+    if not thresholds.is_real_loss(loss, excess, error):
         return Standing.ORDINARY
 
     is_certain = thresholds.is_significant(excess, ACTION_EVIDENCE_FACTOR * error)

@@ -13,8 +13,10 @@ from payloads.verdict.signals import Signals
 from payloads.verdict.signals.sky import BACKGROUND_SCATTER
 from payloads.verdict.star_shapes import has_trails
 
-MIN_TWILIGHT_RATIO, MIN_MOONLIGHT_RATIO = 3.0, 1.5
-"""Background, relative to a dark sky, above which twilight is reported, and above which the moon can be a cause."""
+NIGHT_SKY_SCATTER = 0.35
+"""Scatter of the log background at night, from airglow, zodiacal light and the airmass."""
+MIN_MOONLIGHT_RATIO = 1.5
+"""Background, relative to a dark sky, above which the moon can be a cause."""
 MIN_GRADIENT = 0.25
 """Minimum change of the background across a mosaic, as a fraction of its level, for stray light. Moonlight gives less."""
 MAX_LIT_CLOUD_RATIO = 4.0
@@ -48,8 +50,8 @@ def find_twilight(signals: Signals) -> Finding | None:
     if not (sun and sky.is_twilight):
         return None
     finding = _describe_brightness("sun", sky.brightening, sun)
-    is_significant = sky.ratio / sky.moonlit >= MIN_TWILIGHT_RATIO
-    return replace(finding, loss=finding.loss if sky.is_dark_sky_known else loss, is_significant=is_significant)
+    sigma = math.log(sky.ratio / sky.moonlit) / math.hypot(NIGHT_SKY_SCATTER, sky.moon_error)
+    return replace(finding, loss=finding.loss if sky.is_dark_sky_known else loss, sigma=sigma)
 
 
 @rule(CauseKind.MOON)
@@ -113,7 +115,7 @@ def find_stray_light(signals: Signals) -> Finding | None:
     if signals.light.is_hidden_by_cloud or signals.light.is_cloud_uneven:
         return None
     gradient = signals.features.background and signals.features.background.gradient
-    is_uneven = gradient and gradient.value > max(MIN_GRADIENT, 3 * gradient.error)
+    is_uneven = gradient and gradient.value > MIN_GRADIENT and signals.thresholds.stands_out(gradient)
     if gradient and is_uneven and (light := _find_unexplained_light(signals)) and light.stands_out(signals):
         evidence = make_evidence("Change across the field", 100 * gradient.value, 100 * gradient.error, "%", digits=0)
         return light.as_variant("gradient", evidence)

@@ -42,7 +42,7 @@ def _find_dimming(signals: Signals, extinction: Estimate | None) -> Finding | No
 
 
 def _stands_out(signals: Signals, dimming: Finding) -> bool:
-    return dimming.size is not None and signals.thresholds.is_significant(dimming.size.value, dimming.size.error)
+    return dimming.size is not None and signals.thresholds.stands_out(dimming.size)
 
 
 @rule(CauseKind.CLOUDS)
@@ -144,11 +144,11 @@ def find_wrong_filter(signals: Signals) -> Finding | None:
     if photometry is not None and (seen := photometry.same_as_filter) is not None:
         evidence = Evidence(what="Filter that gave the same fluxes", value=seen)
         return Finding("unchanged", [evidence], {"named": signals.setup.physical_filter, "seen": seen})
-    if extinction is None or (excess_mag := -extinction.value) < max(MIN_WRONG_FILTER_MAG, 3 * extinction.error):
+    if extinction is None or (excess_mag := -extinction.value) < MIN_WRONG_FILTER_MAG:
         return None
-    return Finding(
-        "bright", [make_evidence("Excess of flux", excess_mag, extinction.error, "mag")], {"mag": excess_mag}
-    )
+    evidence = make_evidence("Excess of flux", excess_mag, extinction.error, "mag")
+    is_real = signals.thresholds.is_significant(excess_mag, extinction.error)
+    return Finding("bright", [evidence], {"mag": excess_mag}) if is_real else None
 
 
 @rule(CauseKind.UNNAMED_FILTER)

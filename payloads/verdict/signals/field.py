@@ -78,9 +78,9 @@ class FieldSignals:
             return len(has_streak) < N_LASTING_EXPOSURES or has_streak.mean() < 0.5
 
         deviation = self._compare_with_usual(kind)
-        # A loss that is measured on stars varies with the seeing, so a small one is not reported.
-        may_be_seeing = region.loss.error > 0 and deviation.excess < self._thresholds.min_loss
-        if not deviation.is_significant or may_be_seeing:
+        # A loss that is measured on stars varies with the seeing. Lost pixels are certain, however few they are.
+        loss = deviation.excess if region.loss.error > 0 else 1.0
+        if not self._thresholds.is_real_loss(loss, deviation.excess, deviation.error):
             return False
 
         if kind is RegionKind.BLURRED:

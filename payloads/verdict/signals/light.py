@@ -219,9 +219,7 @@ class LightSignals:
         if self.extinction is None or self.uniform_extinction is None or RegionKind.SHADOW in kinds or not has_patches:
             return False
 
-        is_dimmed_everywhere = self._thresholds.is_significant(
-            self.uniform_extinction.value, self.uniform_extinction.error
-        )
+        is_dimmed_everywhere = self._thresholds.stands_out(self.uniform_extinction)
         return self.extinction.value > MIN_NEARBY_CLOUD_MAG and (is_dimmed_everywhere or self.has_cloudy_neighbour)
 
     @property
@@ -234,7 +232,7 @@ class LightSignals:
 
         low, high = photometry.range_mag
         is_even = high - low <= max(MIN_PATCHY_RANGE_MAG, MIN_PATCHY_RATIO * extinction.value)
-        if is_even or not self._thresholds.is_significant(extinction.value, extinction.error):
+        if is_even or not self._thresholds.stands_out(extinction):
             return None
         return max(extinction.value + low, 0.0), max(extinction.value + high, 0.0)
 

@@ -176,8 +176,12 @@ class SkySignals:
         """The log level above the usual one for this moon; the same without airglow and twilight; and its error."""
         deviation = self._usual.deviation(BaselineQuantity.LOG_SKY_EXCESS)
         allowance = math.sqrt(self._night.features.setup.airmass or 1.0) + self.twilight / self.moonlit
-        error = math.hypot(deviation.error, MOON_MODEL_ERROR * (1.0 - 1.0 / self.moonlit))
-        return deviation.excess, deviation.excess - math.log(allowance), error
+        return deviation.excess, deviation.excess - math.log(allowance), math.hypot(deviation.error, self.moon_error)
+
+    @property
+    def moon_error(self) -> float:
+        """The error of the log level that is predicted for this moon."""
+        return MOON_MODEL_ERROR * (1.0 - 1.0 / self.moonlit)
 
     @cached_property
     def noise_over_shorter(self) -> float:

@@ -2,6 +2,7 @@
 
 import pytest
 
+from payloads.verdict.requirements import Thresholds, load_requirements
 from tests.support.features import judge_last, make_features, reported
 from tests.support.judged_series import judge_records
 from tests.support.verdict.series import (
@@ -203,3 +204,11 @@ def test_without_its_flat_an_exposure_can_still_be_too_bright_but_not_too_noisy(
     series = [make_features(index, setup={"corrections": ("bias", "flat")}) for index in range(8)]
     unflattened = make_features(8, sky=sky, noise=noise, setup={"corrections": ("bias",)})
     assert reported(judge_last([*series, unflattened])) == causes
+
+
+@pytest.mark.parametrize(("significance", "causes"), [(3.0, []), (1.2, ["twilight"])])
+def test_twilight_is_stated_by_the_common_test(significance, causes):
+    night = [make_features(index, background={"sun_altitude_deg": -16.2 + 0.2 * index}) for index in range(8)]
+    dawn = make_features(8, sky=1500.0, background={"sun_altitude_deg": -14.0})
+    requirements = load_requirements().model_copy(update={"thresholds": Thresholds(significance=significance)})
+    assert reported(judge_last([*night, dawn], requirements)) == causes
