@@ -155,9 +155,11 @@ def report(system: System, exposure: StagedExposure, timing: Timing, case: str) 
     )
 
 
-def require_calibs(system: System, exposure: StagedExposure, records: list[CalibRecord]) -> None:
-    """Exit unless every calib was applied, because a job that refuses one does other work than the peers."""
+def require_full_work(system: System, exposure: StagedExposure, records: list[CalibRecord]) -> None:
+    """Exit unless every CCD has a PSF and all its calibs, because any other job does less work than the peers."""
     results = system.results.results(exposure.planned.exposure_id)
+    if (n_measured := sum(bool(result.metrics.get("n_psf_stars")) for result in results)) < len(exposure.paths):
+        raise SystemExit(f"Only {n_measured} of {len(exposure.paths)} CCDs have a PSF. The times are not valid.")
     applied = {calib_id for result in results for calib_id in result.provenance.calibs.values()}
     if unused := sorted({record.calib_id for record in records} - applied):
         raise SystemExit(f"{len(unused)} calibs were not applied, such as {unused[0]}. The times are not valid.")
@@ -203,7 +205,7 @@ def run_system(
                 timing = system.deliver(exposure)
             report(system, exposure, timing, case)
             if case != CASES[0]:
-                require_calibs(system, exposure, records)
+                require_full_work(system, exposure, records)
             cpu_s[case] = timing.cpu_s.total()
             evict_from_page_cache(system.raws)
     return cpu_s

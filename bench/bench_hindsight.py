@@ -13,6 +13,7 @@ import subprocess
 import sys
 import tempfile
 import time
+from collections import Counter
 from contextlib import closing
 from datetime import timedelta
 from itertools import cycle
@@ -22,11 +23,13 @@ import numpy as np
 from earlier_commit import list_versions
 from sky_raws import CAMERA_NAME, DAY_OBS, SharedPixelRaws, add_noise, make_science_block, plan_exposures
 
+from payloads.verdict.grades import Judgement
 from rapid.base.runtime.process_start import SINGLE_THREAD_ENV, end_startup
 from rapid.definitions.camera.store import load_camera
 from rapid.gather.settling.night_pass import store_hindsight
 from rapid.gather.summary_maker import SummaryMaker
 from rapid.job_queue.models import PROMPT, BatchKey, GatherJob
+from rapid.judging.hindsight import read_stored_hindsight
 from rapid.stores.products.store import open_products
 from rapid.stores.results.due import DueStore, NightKey
 from rapid.stores.results.features import FeatureStore
@@ -99,7 +102,7 @@ def store_copies(results: ResultsStore, originals: list[ExposureSummary], n_visi
         store.put(summary, features, with_baselines=False)
 
 
-def measure(database: str) -> str:
+def measure(database: str, n_visits: int) -> str:
     """Judge the night in a database with hindsight; return the CPU time and the checksum of the outcome."""
     night = NightKey(CAMERA_NAME, PROMPT, DAY_OBS)
     camera = load_camera(CAMERA_NAME)
@@ -113,6 +116,9 @@ def measure(database: str) -> str:
             pass
         cpu_s = time.process_time() - start_s
 
+        grades = Counter(verdict.judgement for _, verdict in read_stored_hindsight(results, night).revisions.values())
+        if grades != {Judgement.GOOD: n_visits}:
+            sys.exit(f"The time means little, because not all {n_visits} visits are Good: {dict(grades)}")
         stored = b"".join(DueStore(results.engine).read_document(night, name) for name in ("verdicts", "grades"))
     return f"{cpu_s:.1f} core-s, checksum {hashlib.sha256(stored).hexdigest()[:8]}"
 
@@ -125,7 +131,7 @@ def main() -> None:
     parser.add_argument("--measure", metavar="DATABASE", help=argparse.SUPPRESS)
     arguments = parser.parse_args()
     if arguments.measure:
-        print(measure(arguments.measure))
+        print(measure(arguments.measure, arguments.visits))
         return
 
     with tempfile.TemporaryDirectory(prefix="rapid-hindsight-") as name:
@@ -136,7 +142,7 @@ def main() -> None:
         for version, environment in list_versions(arguments.beside, folder).items():
             database = shutil.copy(folder / "night.sqlite", folder / f"{version}.sqlite")
             print(f"{version}, {arguments.visits} visits: ", end="", flush=True)
-            command = [sys.executable, __file__, "--measure", database]
+            command = [sys.executable, __file__, "--measure", database, "--visits", str(arguments.visits)]
             subprocess.run(command, env=environment | SINGLE_THREAD_ENV, check=True)
 
 

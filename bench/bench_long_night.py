@@ -2,7 +2,8 @@
 
     python bench/bench_long_night.py --frames 100 1000 --beside COMMIT
 
-The figures are the CPU time of all processes. After each exposure and each grade, a reader asks for the night's
+The figures are the CPU time of all processes. It fails unless every frame is computed to be Good.
+After each exposure and each grade, a reader asks for the night's
 statistics, and so waits for its hindsight. The frames have 0.25 Mpx. With ``--replay``, the first part of the night is also
 recorded, played and judged.
 """
@@ -27,6 +28,8 @@ sys.path.insert(0, str(Path(__file__).parent))
 from earlier_commit import list_versions
 from ordinary_frames import measure_command
 from varied_frames import write_frames
+
+from payloads.verdict.grades import Judgement
 
 RAPID = [sys.executable, "-m", "rapid"]
 TIMEOUT_S = 1800.0
@@ -118,7 +121,10 @@ def measure_stage(system: System, frames: Sequence[Path], n_repeats: int) -> dic
     system.add(frames[:-n_repeats])
     costs = {"exposure": [system.measure(system.add, [path]) for path in frames[-n_repeats:]]}
 
-    ids = [row["exposure_id"] for row in system.ask("")["exposures"]]
+    rows = system.ask("")["exposures"]
+    if wrong := [row["name"] for row in rows if row["headline"]["word"] != Judgement.GOOD.word]:
+        sys.exit(f"The times mean little, because these flawless frames are not Good: {', '.join(wrong)}")
+    ids = [row["exposure_id"] for row in rows]
     costs["grade"] = [
         system.measure(system.grade, one) for one in ids[1 :: max(len(ids) // n_repeats, 1) | 1][:n_repeats]
     ]

@@ -39,6 +39,8 @@ FAULT_STEPS = {
     "steep sky and noisy amps": [(sky_payload, "measure_block_scatter"), (sky_payload, "_local_noise")],
 }
 """The steps that only faulty images need, by fault."""
+MAX_DISAGREEMENT = 0.05
+"""Relative difference from the peers' sky and width of stars above which the benchmark fails."""
 FIRST_JOB_SCRIPT = """
 import sys, time
 begin = float(sys.argv[2])
@@ -137,6 +139,8 @@ def main() -> None:
     print(f"  sky [electron]            {ours['sky_level_e']:8.1f} {sky:8.1f} {their_sky:12.1f}")
     print(f"  sigma of moments [px]     {ours['psf_sigma_px']:8.3f} {sigma:8.3f} {their_sigma:12.3f}")
     print(f"  sources                   {ours['n_sources']:8d} {n_sources:8d}")
+    if not np.allclose((ours["sky_level_e"], ours["psf_sigma_px"]), (sky, sigma), rtol=MAX_DISAGREEMENT):
+        sys.exit("The times mean little, because our measurements differ from those of the peers.")
     del frame
     payload_times_ms: list[list[float]] = []
     rapid_ms, minimum = measure_cpu_ms(lambda: payload_times_ms.append(run()[1]), arguments.repeats)

@@ -121,6 +121,9 @@ def measure(n_measured: int, *, has_catalogue: bool, profile: cProfile.Profile |
                 )
                 times_s.append(time.process_time() - start_s)
                 results.put_summary(summary)
+                is_cloudy, has_cloud = seq_num % 10 == 5, summary.verdict.main_cause == "clouds"
+                if has_cloud != is_cloudy:
+                    sys.exit(f"The time means little, because exposure {seq_num} is wrong: {summary.verdict.text}")
             times_ms[name] = 1000 * statistics.fmean(times_s[N_WARM_UP:])
         results.close()
     return times_ms

@@ -7,7 +7,7 @@ for that loss. A *series* is the exposures of one night with the same target, le
 
 from collections import Counter
 from collections.abc import Callable, Hashable, Sequence
-from enum import Enum, auto
+from enum import Enum, IntEnum, auto
 from typing import NamedTuple
 
 from payloads.gaussian import MAX_HIT_FWHM_PX
@@ -45,7 +45,7 @@ class ImageKind(Enum):
     TRACKED_OBJECT = auto()
 
 
-class _Vote(Enum):
+class _Vote(IntEnum):
     """What one image shows. Rings, trails and elongated spots may be stars, or the lines of an arc."""
 
     ROUND_STARS = auto()

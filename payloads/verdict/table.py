@@ -376,7 +376,8 @@ class ExposureTable:
         has_few: Mask = rows & ~self._is_matched & (self.n_stars < FEW_SOURCES)
         has_few &= self.n_stars < LOST_STAR_FRACTION * find_quantile(self.n_stars, 1.0)
         for index in np.flatnonzero(has_few):
-            field = rows & self.where(self.records[index].is_as_deep_in_field)
+            field = rows & (self.configuration == self.configuration[index])
+            field[field] = list(map(self.records[index].is_as_deep_in_field, self.select(field)))
             n_usual, size = find_quantile(self.n_stars[field], 0.75), find_median(self.star_size[field & ~has_few])
             is_sparse = n_usual >= MIN_USUAL_STARS and self.n_stars[index] < LOST_STAR_FRACTION * n_usual
             has_like_rings = self.has_rings[index] and self.has_rings[field & ~has_few].any()
