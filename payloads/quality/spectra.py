@@ -20,12 +20,20 @@ EDGE_FRACTION = 0.025
 """Width of the margin that is ignored, relative to the shorter side of the image."""
 MAX_SLOPE = 0.15
 """Maximum slope of the lines against an axis of the detector."""
+MAX_CURVE_CELLS = 2
+"""Maximum distance of a curved line from a straight one."""
 MIN_LINE_SIGMA, MIN_EXPLAINED = 10.0, 0.7
 """Minimum height of a line in units of a cell's noise, and the fraction of the fine structure that lines must explain."""
 MIN_UNEVENNESS, MAX_TRAILS = 1.2, 4
 """Ratio of the bright to the faint parts of a line below which it is even, and the number of even lines that may be trails."""
 MIN_KURTOSIS = 3.0
 """Minimum kurtosis of the profile across the lines. Lines are few and unequal; the bands of interference have 1.5."""
+
+
+def _straighten(bands: NDArray[np.float32]) -> NDArray[np.float32]:
+    """Return the bands, each shifted to agree with their mean. The image of a long slit is curved."""
+    shifted = np.array([np.roll(bands, shift, axis=1) for shift in range(-MAX_CURVE_CELLS, MAX_CURVE_CELLS + 1)])
+    return np.asarray(shifted[np.argmax(shifted @ bands.mean(axis=0), axis=0), np.arange(len(bands))])
 
 
 def _has_spectral_lines(cells: NDArray[np.float32]) -> bool:
@@ -38,6 +46,7 @@ def _has_spectral_lines(cells: NDArray[np.float32]) -> bool:
         return False
     shear = np.array([[1.0, -slope, 0.5 * slope * len(cells)], [0.0, 1.0, 0.0]])
     bands = cv2.warpAffine(detail, shear, detail.shape[::-1]).reshape(N_BANDS, -1, SIDE_CELLS).mean(axis=1)
+    bands = _straighten(bands)
     brightness, strengths, profiles = np.linalg.svd(bands, full_matrices=False)
     brightness, profile = np.abs(brightness[:, 0]), np.abs(profiles[0])
     height = strengths[0] * brightness.max() * profile.max()
@@ -49,6 +58,9 @@ def _has_spectral_lines(cells: NDArray[np.float32]) -> bool:
         return False
     is_line = profiles[0] * np.sign(profiles[0, np.argmax(profile)]) > 0.2 * profile.max()
     n_lines = np.count_nonzero(is_line[1:] & ~is_line[:-1])
+    mean_profile = bands.mean(axis=0)
+    if n_lines == 1 and -mean_profile.min() > mean_profile.max():
+        return False  # One dark line is the slit in a slit viewer, or a wire.
     faint, bright = np.percentile(lit, (10, 90))
     # The lines of an arc end with the slit. Even lines that cross the whole detector are stars that have drifted through.
     is_arc = n_lines > MAX_TRAILS and len(lit) < N_BANDS - 2

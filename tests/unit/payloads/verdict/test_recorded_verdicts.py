@@ -117,6 +117,7 @@ def test_every_message_is_recorded_unless_its_cause_has_a_test_file():
     messages -= {("motion", "unconfirmed")}  # See test_shape_signatures.py.
     messages -= {("focus", "focuser")}  # See test_focuser.py.
     messages -= {("moving_target", "followed"), ("overexposed", "daylight")}  # See test_image_kinds.py.
+    messages -= {("no_stars", "lost_spectrum")}  # See test_image_kinds.py.
     messages -= {("clouds", "uneven"), ("excess_noise", "speckled")}  # See test_significance.py.
     messages -= {tuple(name.split(".")) for name in SERIES}
     assert messages - {(cause["kind"], cause["variant"]) for cause in causes} == set()
