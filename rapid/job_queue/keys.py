@@ -90,7 +90,7 @@ KEYS = (
     KeySpec("silent_stores", "hash", "all", "display", "entries: when outdated", "errors, checks and definitions, by process"),
     KeySpec("wake:WORKER", "list", "head", "worker", WAKE_EXPIRY, "a leased job for an idle worker"),
     KeySpec("orders:WORKER", "list", "head", "worker", WAKE_EXPIRY, "jobs that the worker must give up"),
-    KeySpec("restart:WORKER", "list", "person, head", "worker", WAKE_EXPIRY, "order to restart the payload process"),
+    KeySpec("restart:WORKER", "list", "person, head", "worker", WAKE_EXPIRY, "request to restart the payload process"),
     KeySpec("timers", "zset", "all", "timers", "entries: when due", "ends of leases, backoffs and reservations, and expiry times"),
     KeySpec("keeper_wake", "list", "all", "timers", WAKE_EXPIRY, "signal: the first timer changed"),
     KeySpec("gathers", "zset", "head, worker", "gather", "entries: until claimed", "batches by the time of their gather"),

@@ -285,7 +285,7 @@ class WorkerCommand(StrEnum):
     """Restart the payload processes."""
 
 
-class WorkerOrder(FrozenModel):
+class WorkerInstruction(FrozenModel):
     """A command to a worker, and the job that it concerns."""
 
     order: WorkerCommand

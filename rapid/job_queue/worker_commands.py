@@ -5,7 +5,7 @@ from collections.abc import Iterable, Mapping
 from typing import Any
 
 from rapid.errors import Retry
-from rapid.job_queue.models import Completion, Heartbeat, Job, WorkerCommand, WorkerMode, WorkerOrder, WorkerSpec
+from rapid.job_queue.models import Completion, Heartbeat, Job, WorkerCommand, WorkerInstruction, WorkerMode, WorkerSpec
 from rapid.job_queue.operation import operation
 from rapid.job_queue.redis_operation import RedisOperation, to_json
 from rapid.job_queue.replies import decode_jobs, get_next_job
@@ -67,15 +67,15 @@ class WorkerCommands(JobQueueSettings):
                 return decode_jobs(wake_message[1])
 
     @operation
-    def wait_for_order(self, worker_id: str, *, timeout_s: float) -> RedisOperation[WorkerOrder | None]:
+    def wait_for_instruction(self, worker_id: str, *, timeout_s: float) -> RedisOperation[WorkerInstruction | None]:
         """Wait for a command to the worker (restart or preempt), also during a job; None after the timeout."""
         restart_list = f"restart:{worker_id}"
         pushed = yield from self._wait_until(timeout_s, restart_list, f"orders:{worker_id}")
         if pushed is None:
             return None
         if pushed[0] == restart_list:
-            return WorkerOrder(order=WorkerCommand.RESTART)
-        return WorkerOrder.model_validate_json(pushed[1])
+            return WorkerInstruction(order=WorkerCommand.RESTART)
+        return WorkerInstruction.model_validate_json(pushed[1])
 
     @operation
     def heartbeat(self, worker_id: str, *jobs: Job) -> RedisOperation[Heartbeat]:

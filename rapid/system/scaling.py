@@ -1,4 +1,4 @@
-"""Apply users' requests (*orders*) to change the number of workers of `rapid up`, within limits, and record the outcome.
+"""Apply users' requests to change the number of workers of `rapid up`, within limits, and record the outcome.
 
 This runs alongside a supervisor. Roles in pods are scaled by Kubernetes instead.
 """
@@ -15,8 +15,8 @@ from rapid.base.text.plurals import pluralize
 from rapid.errors import RapidError, StoreError
 from rapid.job_queue.client import JobQueue
 from rapid.job_queue.models import EventKind
-from rapid.stores.results.orders.models import OrderKind, OrderState, SupervisorRecord
-from rapid.stores.results.orders.store import ClusterOrderStore
+from rapid.stores.results.cluster_commands.models import CommandKind, CommandState, SupervisorRecord
+from rapid.stores.results.cluster_commands.store import ClusterCommandStore
 from rapid.stores.results.store import ResultsStore
 from rapid.system.starting import open_results_as_role
 from rapid.system.supervisor import Supervisor
@@ -36,7 +36,7 @@ def get_max_workers(n_workers: int) -> int:
 
 
 class WorkerScaler:
-    """A thread that receives scaling orders and applies them to a supervisor.
+    """A thread that receives scaling commands and applies them to a supervisor.
 
     Parameters
     ----------
@@ -58,7 +58,7 @@ class WorkerScaler:
         self.name = f"{host}:{supervisor.data}"[-200:]
 
     def start(self) -> None:
-        """Start listening for orders."""
+        """Start listening for commands."""
         self._thread.start()
 
     def stop(self) -> None:
@@ -89,7 +89,7 @@ class WorkerScaler:
     def _run(self) -> None:
         if (results := self._wait_for_results()) is None:
             return
-        store = ClusterOrderStore(results.engine)
+        store = ClusterCommandStore(results.engine)
         try:
             with JobQueue(self._supervisor.redis_url, self._camera, outage_s=5.0) as job_queue:
                 self._listen(store, job_queue)
@@ -98,24 +98,24 @@ class WorkerScaler:
                 store.drop_supervisor(self._camera, self.name)
             results.close()
 
-    def _listen(self, store: ClusterOrderStore, job_queue: JobQueue) -> None:
+    def _listen(self, store: ClusterCommandStore, job_queue: JobQueue) -> None:
         last_id = ""
         while not self._stopping.is_set():
             try:
-                # Read the last event id before the orders, so that no order is missed.
+                # Read the last event id before the commands, so that no command is missed.
                 last_id = last_id or job_queue.last_event_id()
                 self._write_heartbeat(store)
-                self._carry_out_orders(store, job_queue)
+                self._carry_out_commands(store, job_queue)
                 should_check = False
                 while not should_check and not self._stopping.is_set():
                     events = job_queue.events(last_id, timeout_s=self._heartbeat_s)
                     last_id = events[-1].event_id if events else last_id
                     should_check = not events or any(event.kind is EventKind.CLUSTER_CHANGED for event in events)
             except StoreError as error:
-                log.warning("orders cannot be received", error=error.message)
+                log.warning("commands cannot be received", error=error.message)
                 self._stopping.wait(2.0)
 
-    def _write_heartbeat(self, store: ClusterOrderStore) -> None:
+    def _write_heartbeat(self, store: ClusterCommandStore) -> None:
         record = SupervisorRecord(
             name=self.name,
             host=self._host,
@@ -125,19 +125,19 @@ class WorkerScaler:
         )
         store.put_supervisor(self._camera, record)
 
-    def _carry_out_orders(self, store: ClusterOrderStore, job_queue: JobQueue) -> None:
+    def _carry_out_commands(self, store: ClusterCommandStore, job_queue: JobQueue) -> None:
         store.expire(self._camera, now=utc_now())
-        for order in store.waiting(self._camera, frozenset({OrderKind.SCALE}), target=self.name):
-            n_before, target = self._supervisor.n_workers, order.value or 0
+        for command in store.waiting(self._camera, frozenset({CommandKind.SCALE}), target=self.name):
+            n_before, target = self._supervisor.n_workers, command.value or 0
             if 1 <= target <= self._max_workers:
                 self._supervisor.scale(target)
-                state, outcome = OrderState.DONE, f"{n_before} before, {target} now"
+                state, outcome = CommandState.DONE, f"{n_before} before, {target} now"
             else:
-                state = OrderState.FAILED
+                state = CommandState.FAILED
                 outcome = f"this machine can run 1 to {pluralize(self._max_workers, 'worker')}"
-            log.info("workers scaled", before=n_before, target=target, by=order.author, outcome=outcome)
-            store.end(order.id, state, outcome, now=utc_now())
+            log.info("workers scaled", before=n_before, target=target, by=command.author, outcome=outcome)
+            store.end(command.id, state, outcome, now=utc_now())
             self._write_heartbeat(store)
             job_queue.publish(
-                EventKind.CLUSTER_CHANGED, data={"order": order.id, "kind": "scale", "state": state.value}
+                EventKind.CLUSTER_CHANGED, data={"order": command.id, "kind": "scale", "state": state.value}
             )

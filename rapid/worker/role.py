@@ -36,10 +36,10 @@ from rapid.stores.results.models import DetectorResult
 from rapid.stores.results.store import ResultsStore
 from rapid.worker.children import PayloadChildren
 from rapid.worker.fitness import WorkerFitness
+from rapid.worker.instructions import InstructionListener
 from rapid.worker.memory import report_memory
 from rapid.worker.messages import ChildReply, ChildSettings, serialise_error
 from rapid.worker.metrics import WorkerMetrics
-from rapid.worker.orders import OrderListener
 from rapid.worker.pace import CLAIM_WINDOW_S, ClaimSizer, JobTimer
 from rapid.worker.preload import Preloader
 from rapid.worker.process import ChildDiedError
@@ -127,7 +127,7 @@ class Worker:
         self._job_queue = job_queue
         self._results = results
         self._children = PayloadChildren(child_settings)
-        self._orders = OrderListener(job_queue, spec.worker_id)
+        self._instructions = InstructionListener(job_queue, spec.worker_id)
         self._drain_s = drain_s
         self._claim_sizer = ClaimSizer()
         self._metrics = metrics or get_served_metrics(WorkerMetrics)
@@ -146,7 +146,7 @@ class Worker:
     async def run(self, stop: asyncio.Event) -> None:
         """Work until ``stop`` is set; then finish the current job or return it to the job queue."""
         structlog.contextvars.bind_contextvars(role="worker", worker_id=self.spec.worker_id)
-        orders_task = asyncio.create_task(self._orders.run())
+        instructions_task = asyncio.create_task(self._instructions.run())
         memory_task = asyncio.create_task(report_memory(self._job_queue, self.spec.worker_id, pools=self.spec.pools))
         preload_task = asyncio.create_task(self._preload_announced_visits())
         fitness_task = asyncio.create_task(self._fitness.follow_child())
@@ -160,7 +160,7 @@ class Worker:
             log.info("worker ready", pools=self.spec.pools, child_pid=child.pid if child else None)
             outage = Outage("cannot claim jobs", stop=stop, stage=Stage.JOBS)
             while not stop.is_set():
-                if self._orders.restart.is_set():
+                if self._instructions.restart.is_set():
                     await self._restart()
                 jobs = await self._claim(stop, outage)
                 if not jobs and not self._must_stop(stop):
@@ -169,7 +169,7 @@ class Worker:
                 while jobs:
                     jobs = await self._run_jobs(jobs, stop)
         finally:
-            await cancel(orders_task, memory_task, preload_task, fitness_task)
+            await cancel(instructions_task, memory_task, preload_task, fitness_task)
             await self._shut_down()
 
     async def _warm_up(self, stop: asyncio.Event) -> bool:
@@ -184,11 +184,11 @@ class Worker:
             ).run()
 
     def _must_stop(self, stop: asyncio.Event) -> bool:
-        return stop.is_set() or self._orders.restart.is_set()
+        return stop.is_set() or self._instructions.restart.is_set()
 
     async def _restart(self) -> None:
         """Replace the payload processes by new ones."""
-        self._orders.restart.clear()
+        self._instructions.restart.clear()
         await self._children.restart()
 
     async def _claim(self, stop: asyncio.Event, outage: Outage) -> tuple[Job, ...]:
@@ -196,7 +196,7 @@ class Worker:
         try:
             async with outage:
                 claim = self._job_queue.claim_many(self.spec, self._claim_sizer.limit, timeout_s=CLAIM_TIMEOUT_S)
-                return await run_unless_set(stop, self._orders.restart, work=claim) or ()
+                return await run_unless_set(stop, self._instructions.restart, work=claim) or ()
             return ()
         finally:
             self._is_idle.clear()
@@ -213,7 +213,7 @@ class Worker:
                 return await self._run_in_turn(deque(jobs), stop)
             async with background_tasks(self._send_heartbeats(jobs[0].lease_ms)):
                 await run_unless_set(
-                    stop, self._orders.restart, work=self._fitness.make_trial(self._step_faults.prepare(jobs[0]))
+                    stop, self._instructions.restart, work=self._fitness.make_trial(self._step_faults.prepare(jobs[0]))
                 )
         except LeaseLostError:
             self._metrics.leases_lost.inc()
@@ -269,7 +269,7 @@ class Worker:
             log.info("job given back", reason="its worker is needed for a current job")
             return await self._job_queue.preempted(job)
         if outcome.is_drain_timed_out:
-            reason = "its worker restarts" if self._orders.restart.is_set() else "its worker stopped"
+            reason = "its worker restarts" if self._instructions.restart.is_set() else "its worker stopped"
             await self._job_queue.release(job, count_attempt=False, reason=reason)
             log.info("job given back", reason=reason)
             return None
@@ -455,7 +455,7 @@ class Worker:
             await asyncio.sleep(SHORT_AFTERBURNER_S)
             self._has_long_afterburners = True
             self._set_mode(self._mode)
-        await self._orders.wait_for_preemption(job)
+        await self._instructions.wait_for_preemption(job)
 
     async def _renew_leases(self, job: Job, other_jobs: tuple[Job, ...]) -> None:
         """Renew the leases until that of the running job is lost."""
@@ -473,7 +473,7 @@ class Worker:
             if job.job_id in heartbeat.lost:
                 return
             if heartbeat.preempt:
-                self._orders.preempt(job)
+                self._instructions.preempt(job)
 
     async def _send_heartbeats(self, lease_ms: int) -> None:
         """Stay registered while no job is leased."""
@@ -483,7 +483,7 @@ class Worker:
                 await self._job_queue.heartbeat(self.spec.worker_id)
 
     async def _wait_for_drain_timeout(self, stop: asyncio.Event) -> None:
-        await run_until_first_ends(stop.wait(), self._orders.restart.wait())
+        await run_until_first_ends(stop.wait(), self._instructions.restart.wait())
         await asyncio.sleep(self._drain_s)
 
     def _set_mode(self, mode: WorkerMode) -> None:

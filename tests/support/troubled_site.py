@@ -12,9 +12,9 @@ from payloads.verdict.verdict import Cause, CauseKind, Check, Evidence, Judgemen
 from rapid.job_queue.models import EventKind
 from rapid.stores.alerts.models import AlertCondition, Severity
 from rapid.stores.alerts.store import AlertStore
+from rapid.stores.results.cluster_commands.models import SupervisorRecord
+from rapid.stores.results.cluster_commands.store import ClusterCommandStore
 from rapid.stores.results.models import CalibRecord, CalibState, QuarantineRecord
-from rapid.stores.results.orders.models import SupervisorRecord
-from rapid.stores.results.orders.store import ClusterOrderStore
 from rapid.stores.trends.search import TrendSearch
 from replay.simulated.trends import METRICS, list_channels, load_arrays, simulate
 from tests.support.display.request_server_thread import RequestServerThread
@@ -104,7 +104,7 @@ def _write_trouble(stage: Stage) -> None:
     )
     host = "summit-worker-12.observatory.example"
     supervisor = SupervisorRecord(name=f"{host}:/data", host=host, n_workers=2, max_workers=4, seen_at=stage.now)
-    ClusterOrderStore(stage.results.engine).put_supervisor(name, supervisor)
+    ClusterCommandStore(stage.results.engine).put_supervisor(name, supervisor)
 
     troubles = [
         AlertCondition(key=key, rule=key, severity=Severity.SERIOUS, text=LONG_REASON)

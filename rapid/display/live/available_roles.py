@@ -19,8 +19,8 @@ from rapid.display.live.reader import EventReader
 from rapid.errors import StoreError
 from rapid.job_queue.models import JobQueueStatus
 from rapid.job_queue.worker_stats import count_starting_workers
-from rapid.stores.results.orders.models import SupervisorRecord
-from rapid.stores.results.orders.store import ClusterOrderStore
+from rapid.stores.results.cluster_commands.models import SupervisorRecord
+from rapid.stores.results.cluster_commands.store import ClusterCommandStore
 
 log = structlog.get_logger()
 
@@ -95,7 +95,7 @@ def available_roles(
 
 async def poll_available_roles(reader: EventReader) -> None:
     """Poll the running roles, and pass them to the reader, until the task is cancelled."""
-    camera, operations_store = reader.camera.name, ClusterOrderStore(reader.results.engine)
+    camera, operations_store = reader.camera.name, ClusterCommandStore(reader.results.engine)
     grace_period = StartupGracePeriod()
     while True:
         try:

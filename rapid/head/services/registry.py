@@ -8,7 +8,7 @@ from rapid.head.requests.request_server import RequestServer
 from rapid.head.services.adapters import AdapterService
 from rapid.head.services.analysis_check import AnalysisCheck
 from rapid.head.services.cleanup import IdleCleanup
-from rapid.head.services.cluster_orders import ClusterOrderRunner
+from rapid.head.services.cluster_commands import ClusterCommandRunner
 from rapid.head.services.control import ControlBackupService, QueueTimers
 from rapid.head.services.failures import FailureRecorder
 from rapid.head.services.gaia_fields import GaiaPrefetcher
@@ -28,7 +28,7 @@ SERVICES: tuple[type[LeaderService], ...] = (
     AlertService,
     WaitingNightsService,
     FailureRecorder,
-    ClusterOrderRunner,
+    ClusterCommandRunner,
     DueJobService,
     ForwardedNotifications,
     GaiaPrefetcher,

@@ -104,7 +104,7 @@ local function assign_pinned_job(c, pool, job)
 
   redis.call("ZADD", c.P .. "pinned:" .. pool .. ":" .. job.detector, priority.score, job.id)
   for id in string.gmatch(job.pins, "[^,]+") do
-    if priority.is_current and Queues.order_preempt(c, id, pool) then
+    if priority.is_current and Queues.ask_to_preempt(c, id, pool) then
       break
     end
   end
@@ -124,7 +124,7 @@ local function reserve_jobs(c, batch, pool, owners, grace_ms)
     if grace_ms > 0 and owner and owner.is_preempted then
       -- A waiting worker takes the job after grace_ms, which is better than ending an afterburner.
       if c.mode == "preempting" or redis.call("EXISTS", c.P .. "parked:" .. pool) == 0 then
-        Queues.order_preempt(c, id, pool)
+        Queues.ask_to_preempt(c, id, pool)
       end
     end
   end
@@ -221,7 +221,7 @@ function Placement.serve_common_queue(c, pool)
         break
       end
       redis.call("ZREM", P .. "stealable:" .. pool, id)
-      if Queues.order_preempt(c, id, pool) then
+      if Queues.ask_to_preempt(c, id, pool) then
         wanted = wanted - 1
       end
     end

@@ -169,7 +169,7 @@ end
 
 -- Ask a worker to give up its backlog job. Returns whether it was asked. Outside the preempting mode, only an afterburner
 -- gives way, because it may run for minutes.
-function Queues.order_preempt(c, id, pool)
+function Queues.ask_to_preempt(c, id, pool)
   local P = c.P
   local fields = Base.read_fields(P .. "worker:" .. id, "jobs", "class", "preempt", "pools")
   if not fields.jobs or fields.jobs == "" or fields.class ~= "backlog" or (fields.preempt and fields.preempt ~= "") then

@@ -19,7 +19,7 @@ from rapid.coordination.control.store import AsyncControlStore, BetweenPairError
 from rapid.errors import ConfigurationError, RapidError, StoreError
 from rapid.job_queue.client import AsyncJobQueue
 from rapid.job_queue.redis_operation import Command, RedisOperation, is_on_cluster
-from rapid.job_queue.restart import order_restart
+from rapid.job_queue.restart import request_restart
 from rapid.rubin.rubintv.admin_protocol import (
     CONTROLS,
     KNOWN_KEYS,
@@ -162,7 +162,7 @@ class RubinTVCommands:
         if key in RESET_GATHERS:
             return format_rejection("gathers have no state between exposures, so there is nothing to reset")
         if key in RESET_POOLS:
-            n_workers = await self._connection.run(order_restart(self._prefix, RESET_POOLS[key]))
+            n_workers = await self._connection.run(request_restart(self._prefix, RESET_POOLS[key]))
             return f"RESTARTING {n_workers} workers"
         if may_predate_election:
             return "RESET: the head had just started"

@@ -1,4 +1,4 @@
-"""Tables of the night log, of operators' commands to the cluster ("orders"), and of the supervisors that start workers."""
+"""Tables of the night log, of operators' commands to the cluster, and of the supervisors that start workers."""
 
 from sqlalchemy import BigInteger, Column, DateTime, Index, Integer, String, Text, UniqueConstraint
 

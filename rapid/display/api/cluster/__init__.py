@@ -1,1 +1,1 @@
-"""The API behind the Cluster page: workers, queues, failed jobs, latencies, and operator commands (called orders)."""
+"""The API behind the Cluster page: workers, queues, failed jobs, latencies, and operator commands."""

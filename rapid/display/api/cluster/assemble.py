@@ -20,7 +20,7 @@ from rapid.display.live.night import ms_to_datetime
 from rapid.documents import from_attributes
 from rapid.job_queue.models import BatchKey, DeadLetter, JobQueueStatus, WorkerState
 from rapid.job_queue.worker_stats import WorkerStats
-from rapid.stores.results.orders.models import ClusterOrder, SupervisorRecord
+from rapid.stores.results.cluster_commands.models import ClusterCommand, SupervisorRecord
 
 _CONDITIONS_BY_URGENCY = (
     WorkerCondition.MISSING,
@@ -41,7 +41,7 @@ def make_cluster_view(
     *,
     latencies: list[LatencyStatistics],
     supervisors: list[SupervisorRecord],
-    orders: list[ClusterOrder],
+    orders: list[ClusterCommand],
     n_browsers: int,
     publish_status: PublishStatus | None = None,
     findings: Iterable[HealthFinding] = (),

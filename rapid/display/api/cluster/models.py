@@ -7,7 +7,7 @@ from pydantic import Field
 
 from rapid.coordination.publishing.status import PublishStatus
 from rapid.documents import NoExtraFieldsModel
-from rapid.stores.results.orders.models import ClusterOrder, SupervisorRecord
+from rapid.stores.results.cluster_commands.models import ClusterCommand, SupervisorRecord
 
 
 class WorkerCondition(StrEnum):
@@ -132,4 +132,4 @@ class ClusterView(NoExtraFieldsModel):
     publish: PublishView | None = Field(default=None, description="Null if no publish role runs.")
     counters: dict[str, int]
     supervisors: list[SupervisorRecord] = Field(description="Supervisors that can change their number of workers.")
-    orders: list[ClusterOrder] = Field(description="Recent operator commands, newest first.")
+    orders: list[ClusterCommand] = Field(description="Recent operator commands, newest first.")

@@ -1,6 +1,6 @@
 """HTTP routes for the Cluster page.
 
-An *order* is an operator command: restart a worker, change the number of workers, or retry or discard a failed job.
+An operator's command can restart a worker, change the number of workers, or retry or discard a failed job.
 Submitting one requires an access token. It is run by the head or by a supervisor (the
 process that starts workers).
 """
@@ -24,11 +24,11 @@ from rapid.errors import BadRequestError, NotFoundError
 from rapid.job_queue.models import EventKind
 from rapid.job_queue.waiting import explain_waiting_jobs
 from rapid.job_queue.worker_stats import read_worker_stats
-from rapid.stores.results.orders.models import ClusterOrder, OrderKind, OrderSpec, check_order
-from rapid.stores.results.orders.store import ClusterOrderStore
+from rapid.stores.results.cluster_commands.models import ClusterCommand, CommandKind, CommandSpec, check_command
+from rapid.stores.results.cluster_commands.store import ClusterCommandStore
 
 MAX_DEAD_LETTERS = 100
-MAX_RECENT_ORDERS = 30
+MAX_RECENT_COMMANDS = 30
 EVENTS_PER_READ = 500
 MAX_EVENT_STREAM_READS = 60
 """Maximum number of reads of the event stream per request. They cover 30,000 events, more than the stream holds."""
@@ -37,7 +37,7 @@ MAX_EVENT_STREAM_READS = 60
 def cluster_routes(reader: EventReader) -> APIRouter:
     """Return the routes below ``/api/cluster``."""
     router = APIRouter(tags=["system"])
-    camera, store = reader.camera, ClusterOrderStore(reader.results.engine)
+    camera, store = reader.camera, ClusterCommandStore(reader.results.engine)
     latency_tracker, events_lock = LatencyTracker(), asyncio.Lock()
 
     async def read_new_events() -> None:
@@ -50,7 +50,7 @@ def cluster_routes(reader: EventReader) -> APIRouter:
                     return
                 latency_tracker.add_events(events)
 
-    @router.get("/api/cluster", summary="Workers, queues, latencies, failed jobs, orders")
+    @router.get("/api/cluster", summary="Workers, queues, latencies, failed jobs, commands")
     async def cluster() -> ClusterView:
         """Return the current state of the cluster."""
         now = utc_now()
@@ -59,7 +59,7 @@ def cluster_routes(reader: EventReader) -> APIRouter:
         stats_by_worker = await reader.query_redis(reader.job_queue.execute(read_worker_stats))
         dead_letters = await reader.query_redis(reader.job_queue.dead_letters(MAX_DEAD_LETTERS))
         supervisors = await reader.query_results(lambda: store.supervisors(camera.name, now=now))
-        orders = await reader.query_results(lambda: store.recent(camera.name, limit=MAX_RECENT_ORDERS))
+        commands = await reader.query_results(lambda: store.recent(camera.name, limit=MAX_RECENT_COMMANDS))
         return make_cluster_view(
             camera,
             work.status,
@@ -67,7 +67,7 @@ def cluster_routes(reader: EventReader) -> APIRouter:
             dead_letters,
             latencies=latency_tracker.compute_statistics(),
             supervisors=supervisors,
-            orders=orders,
+            orders=commands,
             n_browsers=reader.broadcaster.n_browsers,
             publish_status=work.publishing,
             findings=list_findings(work),
@@ -79,33 +79,33 @@ def cluster_routes(reader: EventReader) -> APIRouter:
         status = await reader.query_redis(reader.job_queue.status())
         return await reader.query_redis(reader.job_queue.execute(explain_waiting_jobs, status, only_faults=True))
 
-    @router.get("/api/cluster/orders", summary="Orders, newest first")
-    async def list_orders(limit: Annotated[int, Query(ge=1, le=1000)] = 100) -> list[ClusterOrder]:
-        """Return the log of orders with author, reason and outcome."""
+    @router.get("/api/cluster/orders", summary="Commands, newest first")
+    async def list_commands(limit: Annotated[int, Query(ge=1, le=1000)] = 100) -> list[ClusterCommand]:
+        """Return the log of commands with author, reason and outcome."""
         return await reader.query_results(lambda: store.recent(camera.name, limit=limit))
 
     @router.post("/api/cluster/orders", status_code=202, summary="Restart, scale, retry, discard")
-    async def submit_order(spec: OrderSpec, user: Author) -> ClusterOrder:
+    async def submit_command(spec: CommandSpec, user: Author) -> ClusterCommand:
         """Submit an operator command. The head or the supervisor runs it and records the outcome."""
         now = utc_now()
-        await check_order_target(spec, now)
-        stored_order = await asyncio.to_thread(store.add, camera.name, spec, author=user.name, now=now)
-        event_data = {"order": stored_order.id, "kind": stored_order.kind.value, "state": stored_order.state.value}
+        await check_target(spec, now)
+        stored = await asyncio.to_thread(store.add, camera.name, spec, author=user.name, now=now)
+        event_data = {"order": stored.id, "kind": stored.kind.value, "state": stored.state.value}
         await reader.announce(EventKind.CLUSTER_CHANGED, "cluster", event_data)
-        return stored_order
+        return stored
 
-    async def check_order_target(spec: OrderSpec, now: datetime) -> None:
+    async def check_target(spec: CommandSpec, now: datetime) -> None:
         """Reject an operator command that cannot succeed, so that the user gets the error immediately."""
-        check_order(spec)
-        if spec.kind in {OrderKind.RETRY, OrderKind.DISCARD}:
+        check_command(spec)
+        if spec.kind in {CommandKind.RETRY, CommandKind.DISCARD}:
             dead_letters = await reader.query_redis(reader.job_queue.dead_letters(5000))
             if not any(dead_letter.job_id == spec.target for dead_letter in dead_letters):
                 raise NotFoundError("failed job", spec.target)
-        elif spec.kind is OrderKind.RESTART_WORKER:
+        elif spec.kind is CommandKind.RESTART_WORKER:
             workers = (await reader.query_redis(reader.job_queue.status())).workers
             if not any(worker.worker_id == spec.target for worker in workers):
                 raise NotFoundError("worker", spec.target)
-        elif spec.kind is OrderKind.SCALE:
+        elif spec.kind is CommandKind.SCALE:
             supervisors = await reader.query_results(lambda: store.supervisors(camera.name, now=now))
             supervisor = next((candidate for candidate in supervisors if candidate.name == spec.target), None)
             if supervisor is None:

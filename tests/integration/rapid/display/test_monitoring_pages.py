@@ -10,13 +10,13 @@ import pytest
 from playwright.sync_api import Page, expect
 from pydantic import SecretStr
 
-from rapid.head.services.cluster_orders import ClusterOrderRunner
+from rapid.head.services.cluster_commands import ClusterCommandRunner
 from rapid.head.services.protocol import LeaderContext
 from rapid.job_queue.client import AsyncJobQueue
 from rapid.stores.nightlog.store import NightLog
+from rapid.stores.results.cluster_commands.models import SupervisorRecord
+from rapid.stores.results.cluster_commands.store import ClusterCommandStore
 from rapid.stores.results.features import FeatureStore
-from rapid.stores.results.orders.models import SupervisorRecord
-from rapid.stores.results.orders.store import ClusterOrderStore
 from tests.support.display.sample_night import (
     write_bias,
     write_sample_night,
@@ -62,7 +62,7 @@ def order_runner(stage: Stage) -> Iterator[None]:
             try:
                 await job_queue.load_lua_functions()
                 ready.set()
-                await ClusterOrderRunner(
+                await ClusterCommandRunner(
                     LeaderContext(stage.camera, job_queue, stage.results), poll_interval_s=1.0
                 ).run()
             finally:
@@ -268,11 +268,11 @@ def test_commands_need_a_token(open_page, stage, url):
     page.locator("dialog:has([type=password])").get_by_role("button", name="Cancel").click()
     expect(page.locator("dialog:has(#order-go) .error")).to_contain_text("require a token")
     assert len(stage.job_queue.dead_letters(10)) == 1
-    assert ClusterOrderStore(stage.results.engine).recent(stage.camera.name) == []
+    assert ClusterCommandStore(stage.results.engine).recent(stage.camera.name) == []
 
 
 def test_impossible_commands_are_rejected_with_their_field(stage, url, log):
-    store = ClusterOrderStore(stage.results.engine)
+    store = ClusterCommandStore(stage.results.engine)
     store.put_supervisor(
         stage.camera.name, SupervisorRecord(name="vm:/d", host="vm", n_workers=2, max_workers=4, seen_at=stage.now)
     )

@@ -201,10 +201,10 @@ def test_a_current_job_preempts_a_backlog_job(preempting: JobQueue) -> None:
     job_queue.post(make_spec(1, [0, 1]))
     job = job_queue.claim(worker())
     assert job.priority is Priority.BACKLOG
-    assert job_queue.wait_for_order("w0", timeout_s=0.01) is None
+    assert job_queue.wait_for_instruction("w0", timeout_s=0.01) is None
     job_queue.post(make_spec(6, [0]))
     assert job_queue.heartbeat("w0", job).preempt
-    order = job_queue.wait_for_order("w0", timeout_s=TIMEOUT_S)
+    order = job_queue.wait_for_instruction("w0", timeout_s=TIMEOUT_S)
     assert (order.order, order.job_id, order.token) == (WorkerCommand.PREEMPT, job.job_id, job.token)
     current = job_queue.preempted(job)
     assert (current.batch, current.priority) == (make_key(6), Priority.CURRENT)
@@ -222,7 +222,7 @@ def test_a_current_job_is_never_preempted(preempting: JobQueue) -> None:
     assert job.priority is Priority.CURRENT
     job_queue.post(make_spec(7, [0]))
     assert not job_queue.heartbeat("w0", job).preempt
-    assert job_queue.wait_for_order("w0", timeout_s=0.01) is None
+    assert job_queue.wait_for_instruction("w0", timeout_s=0.01) is None
 
 
 def test_no_more_workers_are_preempted_than_current_jobs_wait(preempting: JobQueue) -> None:
@@ -264,7 +264,7 @@ def test_an_order_for_a_job_that_has_ended_is_gone(preempting: JobQueue) -> None
     job_queue.post(make_spec(6, [0]))
     current = job_queue.complete(job, {}, claim_next=True)
     assert current.batch == make_key(6)
-    assert job_queue.wait_for_order("w0", timeout_s=0.01) is None
+    assert job_queue.wait_for_instruction("w0", timeout_s=0.01) is None
 
 
 def test_in_other_modes_nobody_is_preempted(job_queue: JobQueue) -> None:

@@ -4,7 +4,7 @@ import redis
 
 from rapid.job_queue.client import JobQueue
 from rapid.job_queue.models import WorkerCommand
-from rapid.job_queue.restart import order_restart
+from rapid.job_queue.restart import request_restart
 from rapid.job_queue.worker_stats import (
     count_starting_workers,
     read_worker_stats,
@@ -53,12 +53,12 @@ def test_a_single_worker_is_ordered_to_restart(job_queue):
     job_queue.post(make_spec(1, [0, 1]))
     for name in ("w1", "w2"):
         job_queue.claim(worker(name))
-    assert job_queue.execute(order_restart, worker_id="nobody") == 0
-    assert job_queue.execute(order_restart, worker_id="w2") == 1
+    assert job_queue.execute(request_restart, worker_id="nobody") == 0
+    assert job_queue.execute(request_restart, worker_id="w2") == 1
     assert {name: stats.is_restarting for name, stats in read_stats(job_queue).items()} == {"w1": False, "w2": True}
-    assert job_queue.wait_for_order("w2", timeout_s=TIMEOUT_S).order is WorkerCommand.RESTART
+    assert job_queue.wait_for_instruction("w2", timeout_s=TIMEOUT_S).order is WorkerCommand.RESTART
     assert not read_stats(job_queue)["w2"].is_restarting
-    assert job_queue.execute(order_restart, "science") == 2
+    assert job_queue.execute(request_restart, "science") == 2
 
 
 def test_workers_count_as_starting_until_their_first_claim(job_queue):

@@ -6,8 +6,8 @@ import pytest
 
 from rapid.job_queue.client import JobQueue
 from rapid.job_queue.models import EventKind
-from rapid.stores.results.orders.models import ClusterOrder, OrderSpec, OrderState
-from rapid.stores.results.orders.store import ClusterOrderStore
+from rapid.stores.results.cluster_commands.models import ClusterCommand, CommandSpec, CommandState
+from rapid.stores.results.cluster_commands.store import ClusterCommandStore
 from rapid.stores.results.store import open_results
 from rapid.system.scaling import WorkerScaler
 from rapid.system.settings import make_settings
@@ -35,14 +35,14 @@ def running(tmp_path):
 def test_workers_are_started_and_drained_by_order(running):
     supervisor, scaler, settings = running
     results = open_results(settings.results)
-    store = ClusterOrderStore(results.engine)
+    store = ClusterCommandStore(results.engine)
     with JobQueue(supervisor.redis_url, CAMERA) as job_queue:
 
-        def order(n: int) -> ClusterOrder:
+        def order(n: int) -> ClusterCommand:
             """Submit an order, and return it once it has finished."""
             last = job_queue.last_event_id()
             submitted = store.add(
-                CAMERA, OrderSpec(kind="scale", target=scaler.name, value=n), author="ann", now=datetime.now(UTC)
+                CAMERA, CommandSpec(kind="scale", target=scaler.name, value=n), author="ann", now=datetime.now(UTC)
             )
             job_queue.publish(EventKind.CLUSTER_CHANGED, data={"order": submitted.id, "state": "waiting"})
             while True:
@@ -59,7 +59,7 @@ def test_workers_are_started_and_drained_by_order(running):
         assert store.supervisors(CAMERA, now=datetime.now(UTC))[0].n_workers == 2
 
         refused = order(3)
-        assert (refused.state, refused.outcome) == (OrderState.FAILED, "this machine can run 1 to 2 workers")
+        assert (refused.state, refused.outcome) == (CommandState.FAILED, "this machine can run 1 to 2 workers")
 
         assert order(1).outcome == "2 before, 1 now"
         assert "worker-1" not in supervisor.processes()

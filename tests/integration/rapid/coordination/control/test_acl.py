@@ -15,7 +15,7 @@ from rapid.job_queue.client import JobQueue
 from rapid.job_queue.library import function_name, library_source
 from rapid.job_queue.models import BatchKey, BatchSpec, EventKind, WorkerCommand, WorkerMode, WorkerSpec
 from rapid.job_queue.rebuild import rebuild_if_outdated
-from rapid.job_queue.restart import order_restart
+from rapid.job_queue.restart import request_restart
 from rapid.job_queue.users import ROLES, read_acl_rules, render_users, user_name
 from rapid.job_queue.valkey import EmbeddedValkey, free_port, server_binary
 from rapid.stores.results.models import DetectorState
@@ -93,8 +93,8 @@ def test_each_role_can_do_its_part_of_an_exposure(make_role_job_queue, make_stor
     assert make_store(display).change({"pattern": "minimal"}, by="ann", door="http").version == 1
     operator = make_role_job_queue("operator")
     operator.retry_dead_letter(display.dead_letters()[0].job_id)
-    assert operator.connection.run(order_restart(operator.prefix, "wavefront")) == 1
-    assert worker.wait_for_order("w", timeout_s=TIMEOUT_S).order is WorkerCommand.RESTART
+    assert operator.connection.run(request_restart(operator.prefix, "wavefront")) == 1
+    assert worker.wait_for_instruction("w", timeout_s=TIMEOUT_S).order is WorkerCommand.RESTART
     worker.leave("w")
     head.resign("h", token)
 

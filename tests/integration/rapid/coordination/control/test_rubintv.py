@@ -15,7 +15,7 @@ from rapid.definitions.camera.models import Camera
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.pipeline.store import default_pipeline_registry
 from rapid.job_queue.client import AsyncJobQueue
-from rapid.job_queue.models import BatchKey, BatchSpec, WorkerCommand, WorkerOrder, WorkerSpec
+from rapid.job_queue.models import BatchKey, BatchSpec, WorkerCommand, WorkerInstruction, WorkerSpec
 from rapid.job_queue.valkey import EmbeddedValkey
 from rapid.rubin.rubintv.admin_commands import RubinTVCommands
 from rapid.rubin.rubintv.admin_protocol import CONTROLS, KNOWN_KEYS, PREFIX, RESET_HEAD
@@ -228,11 +228,15 @@ async def test_a_worker_group_is_ordered_to_restart(service, page, job_queue):
     await job_queue.claim(WorkerSpec(worker_id="w1", pools=("science", "wavefront")), timeout_s=0)
     await job_queue.claim(WorkerSpec(worker_id="w2", pools=("wavefront",)), timeout_s=0)
     await page.client.set(f"{PREFIX}RESET_SFM_SET_0", "1")
-    assert await job_queue.wait_for_order("w1", timeout_s=TIMEOUT_S) == WorkerOrder(order=WorkerCommand.RESTART)
+    assert await job_queue.wait_for_instruction("w1", timeout_s=TIMEOUT_S) == WorkerInstruction(
+        order=WorkerCommand.RESTART
+    )
     assert await page.until_readback("RESET_SFM_SET_0", bool) == "RESTARTING 1 workers"
     await page.client.set(f"{PREFIX}RESET_AOS_SET_3", "1")
     for name in ("w1", "w2"):
-        assert await job_queue.wait_for_order(name, timeout_s=TIMEOUT_S) == WorkerOrder(order=WorkerCommand.RESTART)
+        assert await job_queue.wait_for_instruction(name, timeout_s=TIMEOUT_S) == WorkerInstruction(
+            order=WorkerCommand.RESTART
+        )
 
 
 async def test_an_unknown_control_is_left_alone_and_answered(service, page, client):

@@ -1,4 +1,4 @@
-"""Receive the control commands (*orders*) for a worker: preempt an older exposure's job, or restart its child processes.
+"""Receive the instructions for a worker: preempt an older exposure's job, or restart its child processes.
 
 One task waits for them on one Redis connection for the worker's whole life. Waiting separately during each job would
 cost a new connection each time, because a blocking pop can be cancelled only by closing its connection. A preemption
@@ -14,14 +14,14 @@ from rapid.errors import RapidError
 from rapid.job_queue.client import AsyncJobQueue
 from rapid.job_queue.models import Job, WorkerCommand
 
-ORDER_TIMEOUT_S = 60.0
-"""Timeout of one wait for an order [s]."""
+INSTRUCTION_TIMEOUT_S = 60.0
+"""Timeout of one wait for an instruction [s]."""
 
 MAX_REMEMBERED_PREEMPTIONS = 16
 """Maximum number of remembered preemptions. A few are enough, because a worker runs one job at a time."""
 
 
-class OrderListener:
+class InstructionListener:
     """Receives the control commands for one worker.
 
     Attributes
@@ -42,16 +42,18 @@ class OrderListener:
         outage = Outage("cannot receive the worker's control commands", errors=RapidError)
         while True:
             async with outage:
-                order = await self._job_queue.wait_for_order(self._worker_id, timeout_s=ORDER_TIMEOUT_S)
-                if order is None:
+                instruction = await self._job_queue.wait_for_instruction(
+                    self._worker_id, timeout_s=INSTRUCTION_TIMEOUT_S
+                )
+                if instruction is None:
                     continue
-                if order.order is WorkerCommand.RESTART:
+                if instruction.order is WorkerCommand.RESTART:
                     self.restart.set()
                 else:
-                    self._record_preemption(order.job_id, order.token)
+                    self._record_preemption(instruction.job_id, instruction.token)
 
     def preempt(self, job: Job) -> None:
-        """Record that a job is preempted. Replies to heartbeats report this too, in case an order was lost."""
+        """Record that a job is preempted. Replies to heartbeats report this too, in case an instruction was lost."""
         self._record_preemption(job.job_id, job.token)
 
     async def wait_for_preemption(self, job: Job) -> None:

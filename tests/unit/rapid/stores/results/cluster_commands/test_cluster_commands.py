@@ -4,15 +4,15 @@ from datetime import UTC, datetime, timedelta
 
 import pytest
 
-from rapid.stores.results.orders.models import (
-    OrderError,
-    OrderKind,
-    OrderSpec,
-    OrderState,
+from rapid.stores.results.cluster_commands.models import (
+    CommandError,
+    CommandKind,
+    CommandSpec,
+    CommandState,
     SupervisorRecord,
-    check_order,
+    check_command,
 )
-from rapid.stores.results.orders.store import ORDER_TIMEOUT_S, SUPERVISOR_TIMEOUT_S, ClusterOrderStore
+from rapid.stores.results.cluster_commands.store import COMMAND_TIMEOUT_S, SUPERVISOR_TIMEOUT_S, ClusterCommandStore
 from rapid.stores.results.store import open_results
 
 NOW = datetime(2026, 11, 21, 3, tzinfo=UTC)
@@ -21,7 +21,7 @@ NOW = datetime(2026, 11, 21, 3, tzinfo=UTC)
 @pytest.fixture
 def store(tmp_path):
     results = open_results(str(tmp_path / "results.sqlite"))
-    yield ClusterOrderStore(results.engine)
+    yield ClusterCommandStore(results.engine)
     results.close()
 
 
@@ -36,19 +36,19 @@ def store(tmp_path):
     ],
 )
 def test_an_invalid_order_names_its_field(fields, field):
-    with pytest.raises(OrderError) as refused:
-        check_order(OrderSpec(**fields))
+    with pytest.raises(CommandError) as refused:
+        check_command(CommandSpec(**fields))
     assert refused.value.field == field
 
 
 def test_an_order_ends_once(store):
-    order = store.add("C", OrderSpec(kind="retry", target="a.1.b.001", reason="why"), author="ann", now=NOW)
-    assert store.waiting("C", frozenset({OrderKind.RETRY})) == [order]
-    assert store.end(order.id, OrderState.DONE, "queued again", now=NOW)
-    assert not store.end(order.id, OrderState.FAILED, "too late", now=NOW)
+    order = store.add("C", CommandSpec(kind="retry", target="a.1.b.001", reason="why"), author="ann", now=NOW)
+    assert store.waiting("C", frozenset({CommandKind.RETRY})) == [order]
+    assert store.end(order.id, CommandState.DONE, "queued again", now=NOW)
+    assert not store.end(order.id, CommandState.FAILED, "too late", now=NOW)
     (stored,) = store.recent("C")
     assert (stored.state, stored.outcome, stored.author, stored.reason) == (
-        OrderState.DONE,
+        CommandState.DONE,
         "queued again",
         "ann",
         "why",
@@ -56,10 +56,10 @@ def test_an_order_ends_once(store):
 
 
 def test_an_unclaimed_order_expires(store):
-    store.add("C", OrderSpec(kind="restart_workers"), author="ann", now=NOW)
-    assert store.expire("C", now=NOW + timedelta(seconds=ORDER_TIMEOUT_S - 1)) == 0
-    assert store.expire("C", now=NOW + timedelta(seconds=ORDER_TIMEOUT_S + 1)) == 1
-    assert store.recent("C")[0].state is OrderState.EXPIRED
+    store.add("C", CommandSpec(kind="restart_workers"), author="ann", now=NOW)
+    assert store.expire("C", now=NOW + timedelta(seconds=COMMAND_TIMEOUT_S - 1)) == 0
+    assert store.expire("C", now=NOW + timedelta(seconds=COMMAND_TIMEOUT_S + 1)) == 1
+    assert store.recent("C")[0].state is CommandState.EXPIRED
 
 
 def test_a_supervisor_is_listed_while_it_sends_heartbeats(store):

@@ -1,4 +1,4 @@
-"""Models of orders (commands to the cluster), and of the supervisors that start workers."""
+"""Models of commands to the cluster, and of the supervisors that start workers."""
 
 import re
 from datetime import datetime
@@ -17,14 +17,14 @@ MAX_WORKERS = 1024
 _POOL_NAME = re.compile(r"[A-Za-z0-9_-]*")
 
 
-class OrderError(FieldError):
-    """An order is not valid; ``field`` names the wrong field."""
+class CommandError(FieldError):
+    """A command is not valid; ``field`` names the wrong field."""
 
     code = "bad_order"
 
 
-class OrderKind(StrEnum):
-    """The kinds of orders."""
+class CommandKind(StrEnum):
+    """The kinds of commands."""
 
     RESTART_WORKERS = "restart_workers"
     """Target: a pool, or empty for all. Workers finish their job first, or return it to the queue after a timeout."""
@@ -42,8 +42,8 @@ class OrderKind(StrEnum):
     """Target: a supervisor. Value: its new number of workers, not counting dedicated pools."""
 
 
-class OrderState(StrEnum):
-    """The progress of an order."""
+class CommandState(StrEnum):
+    """The progress of a command."""
 
     WAITING = "waiting"
     DONE = "done"
@@ -52,10 +52,10 @@ class OrderState(StrEnum):
     """No process executed it in time: there is no active head, or the supervisor is gone."""
 
 
-class OrderSpec(FrozenModel):
-    """The contents of a new order."""
+class CommandSpec(FrozenModel):
+    """The contents of a new command."""
 
-    kind: OrderKind
+    kind: CommandKind
     target: str = Field(
         default="", max_length=MAX_TARGET_LENGTH, description="Pool, worker, job or supervisor; see the kind."
     )
@@ -63,33 +63,33 @@ class OrderSpec(FrozenModel):
     reason: str = Field(default="", max_length=MAX_REASON_LENGTH, description="Reason, for the log.")
 
 
-def check_order(spec: OrderSpec) -> None:
-    """Refuse an order with a missing or superfluous field.
+def check_command(spec: CommandSpec) -> None:
+    """Refuse a command with a missing or superfluous field.
 
     Raises
     ------
-    OrderError
+    CommandError
         Raised if a field is missing or superfluous; the error names it.
     """
-    if spec.kind is OrderKind.RESTART_WORKERS:
+    if spec.kind is CommandKind.RESTART_WORKERS:
         if not _POOL_NAME.fullmatch(spec.target):
-            raise OrderError("target", f"{spec.target!r} is not a pool")
+            raise CommandError("target", f"{spec.target!r} is not a pool")
     elif not spec.target:
-        raise OrderError("target", f"{spec.kind.value} needs one")
-    if spec.kind is OrderKind.SCALE and spec.value is None:
-        raise OrderError("value", "give the number of workers")
-    if spec.kind is not OrderKind.SCALE and spec.value is not None:
-        raise OrderError("value", f"{spec.kind.value} takes none")
+        raise CommandError("target", f"{spec.kind.value} needs one")
+    if spec.kind is CommandKind.SCALE and spec.value is None:
+        raise CommandError("value", "give the number of workers")
+    if spec.kind is not CommandKind.SCALE and spec.value is not None:
+        raise CommandError("value", f"{spec.kind.value} takes none")
 
 
-class ClusterOrder(OrderSpec):
-    """An order in the log."""
+class ClusterCommand(CommandSpec):
+    """A command in the log."""
 
     id: int
     camera: str
     author: str
     created_at: datetime = Field(description="UTC.")
-    state: OrderState
+    state: CommandState
     outcome: str = Field(default="", description="The outcome, in a sentence.")
     ended_at: datetime | None = Field(default=None, description="UTC.")
 
