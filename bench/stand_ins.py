@@ -148,7 +148,6 @@ class Summit:
         self._has_odd_workers = has_odd_workers
         self._supervisor, self._recording, self._results, self._ccd_s = supervisor, recording, results, ccd_s
         self._on_idle = on_idle
-        self._wait_until_idle = partial(wait_until_idle, supervisor)
         self._ledger = FileLedger(results.engine, open_products(supervisor.settings.products))
         pids = {name.rstrip("0123456789-."): pid for name, pid in supervisor.processes().items()}
         self._processes = [*(psutil.Process(pids[role]) for role in ROLES), psutil.Process()]
@@ -161,15 +160,16 @@ class Summit:
 
     async def run(self, exposures: Iterable[tuple[PlannedExposure, float]], n_workers: int) -> list[Timeline]:
         """Deliver the exposures one after the other, each within its number of seconds; return their timelines."""
+        wait = partial(wait_until_idle, self._supervisor, n_stand_ins=n_workers)
         async with asyncio.TaskGroup() as group:
             work = [self._fail_all(), self._stand_in(-1, SLOWDOWN)] if self._has_odd_workers else []
             work += [self._follow_events(), self._follow_display(), *map(self._stand_in, range(n_workers))]
             tasks = [group.create_task(coroutine) for coroutine in work]
-            await asyncio.to_thread(self._wait_until_idle)
+            await asyncio.to_thread(wait)
             timelines = []
             for exposure, arrival_s in exposures:
                 timelines.append(await self._deliver(exposure, arrival_s))
-                await asyncio.to_thread(self._wait_until_idle, interval_s=IDLE_INTERVAL_S)
+                await asyncio.to_thread(wait, interval_s=IDLE_INTERVAL_S)
                 await asyncio.to_thread(self._on_idle)
             for task in tasks:
                 task.cancel()

@@ -30,6 +30,11 @@ from replay.simulated.plan import PlannedExposure
 MAX_IDLE_CORES = 0.05
 """Maximum use of the CPU by all roles at which they count as idle."""
 
+MAX_IDLE_CORES_PER_WORKER = 0.0003
+"""What each stand-in worker may add to that. It renews its claim, and the head and the display read its state."""
+
+IDLE_TIMEOUT_S = 1800.0
+
 EVENT_TIMEOUT_S = 300.0
 """The benchmark fails if the job queue has no event for this time [s]."""
 
@@ -111,14 +116,17 @@ def follow_events(job_queue: JobQueue) -> Iterator[Event]:
     sys.exit(f"There was no event for {EVENT_TIMEOUT_S:.0f} s.")
 
 
-def wait_until_idle(supervisor: Supervisor, *, interval_s: float = 2.0) -> float:
+def wait_until_idle(supervisor: Supervisor, *, interval_s: float = 2.0, n_stand_ins: int = 0) -> float:
     """Wait until the roles are idle, as between two exposures; return their CPU time so far [s]."""
 
     def add_up() -> float:
         return sum(measure_cpu_s(supervisor).values())
 
     previous_s, cpu_s = -math.inf, add_up()
-    while cpu_s - previous_s > MAX_IDLE_CORES * interval_s:
+    max_cores, end_s = MAX_IDLE_CORES + n_stand_ins * MAX_IDLE_CORES_PER_WORKER, time.monotonic() + IDLE_TIMEOUT_S
+    while cpu_s - previous_s > max_cores * interval_s:
+        if time.monotonic() > end_s:
+            sys.exit(f"The roles do not become idle: they still use {(cpu_s - previous_s) / interval_s:.2f} cores.")
         ThreadEvent().wait(interval_s)
         previous_s, cpu_s = cpu_s, add_up()
     return cpu_s

@@ -4,13 +4,15 @@ The display checks Redis and the results store itself, and reads the findings ab
 """
 
 import asyncio
+import math
+import time
 from collections.abc import Awaitable
 from datetime import timedelta
 from typing import TypeVar
 
 from rapid.base.runtime.clock import utc_now
 from rapid.base.runtime.store_probe import PROBE_TIMEOUT_S, StoreProbe
-from rapid.coordination.health.findings import FindingKind, HealthFinding
+from rapid.coordination.health.findings import FindingKind, HealthFinding, WorkState
 from rapid.coordination.health.reader import HealthReader
 from rapid.coordination.health.reports import RECEIVER_PREFIX
 from rapid.display.live.broadcast import EventBroadcaster, ServerSentEvent
@@ -38,6 +40,8 @@ class BackendMonitor:
         self.checked_backends: dict[str, BackendHealth] = {}
         self._reported_by_others: dict[str, BackendHealth] = {}
         self._has_head = True
+        self._work: WorkState | None = None
+        self._work_read_s = -math.inf
         self._redis_check: asyncio.Task[None] | None = None
 
     @property
@@ -51,6 +55,11 @@ class BackendMonitor:
         return {REDIS_BACKEND, RESULTS_BACKEND} <= self.checked_backends.keys() and all(
             backend.is_up for backend in self.checked_backends.values()
         )
+
+    @property
+    def recent_work(self) -> WorkState | None:
+        """The state of the work, if a check has just read it. With hundreds of workers, each reading is dear."""
+        return self._work if time.monotonic() - self._work_read_s < CHECK_INTERVAL_S else None
 
     async def call(self, name: str, operation: Awaitable[T]) -> T:
         """Await an operation on a backend and record whether it succeeded. A `StoreError` is re-raised."""
@@ -91,6 +100,7 @@ class BackendMonitor:
 
     async def _check_redis(self) -> None:
         health = await self._health_reader.read(timeout_s=PROBE_TIMEOUT_S)
+        self._work, self._work_read_s = health.state, time.monotonic()
         self.record(REDIS_BACKEND, None if health.state else health.redis_error)
 
         reported = {}
