@@ -99,7 +99,8 @@ async def poll_available_roles(reader: EventReader) -> None:
     grace_period = StartupGracePeriod()
     while True:
         try:
-            work = reader.backend_monitor.recent_work or await reader.query_redis(reader.job_queue.execute(read_work))
+            if (work := reader.backend_monitor.recent_work) is None:
+                work = await reader.query_redis(reader.job_queue.execute(read_work))
             status, findings = work.status, list_findings(work)
             supervisors = await reader.query_results(lambda: operations_store.supervisors(camera, now=utc_now()))
             count_starting_operation = count_starting_workers(
