@@ -75,7 +75,11 @@ class Neighbourhood:
         return sorted(one for one in exposures if first_id_of_series(one) == first_id_of_series(own))
 
     def _iter_earlier(self) -> Iterator[int]:
-        return (one for one in reversed(self._night) if one < self._key.exposure_id and self._list_main(one))
+        """Yield the earlier exposures, the latest first. Every job asks for that one, which rarely needs the night's list."""
+        previous = self._key.exposure_id - 1
+        if exposure_id_to_seq_num(self._key.exposure_id) > 0 and self._list_main(previous):
+            yield previous
+        yield from (one for one in reversed(self._night) if one < previous and self._list_main(one))
 
     def _iter_later(self) -> Iterator[int]:
         return (one for one in self._night if one > self._key.exposure_id and self._list_main(one))
