@@ -11,6 +11,7 @@ from rapid.display.live.reader import EventReader
 from rapid.errors import ConfigurationError, RapidError, StoreError
 from rapid.judging.hindsight import Hindsight
 from rapid.stores.results.models import ExposureSummary
+from rapid.stores.results.sql import to_naive_utc
 
 PAGE_TIMEOUT_S = 5.0
 """Time for which a page waits while the display itself settles its night. With a gather, pages never wait."""
@@ -107,6 +108,25 @@ async def read_stored_summaries(reader: EventReader, day_obs: int) -> list[Expos
         Raised if the results store is unavailable for a past night.
     """
     return reader.night.summaries if day_obs == reader.night.day_obs else await reader.read_summaries(day_obs)
+
+
+async def read_exact_summaries(reader: EventReader, day_obs: int) -> list[ExposureSummary]:
+    """Return a night's summaries for an export. Those in memory serve only if the results store has no later change.
+
+    Raises
+    ------
+    StoreError
+        Raised if the results store is unavailable.
+    """
+    if day_obs == (night := reader.night).day_obs:
+        list_states = partial(reader.results.list_summary_states, reader.camera.name, day_obs=day_obs)
+        states = (await reader.query_results(partial(list_states, run=reader.settings.run))).values()
+        in_memory = {(summary.exposure, summary.pipeline): summary for summary in night.summaries}
+        stored = {(exposure, pipeline): (at, n_changes) for _, exposure, pipeline, at, n_changes in states}
+        known = {key: (to_naive_utc(one.gathered_at), night.change_counts.get(key)) for key, one in in_memory.items()}
+        if stored == known:
+            return [in_memory[key] for key in stored]
+    return await reader.read_summaries(day_obs)
 
 
 async def read_night_summaries(reader: EventReader, day_obs: int) -> list[ExposureSummary]:

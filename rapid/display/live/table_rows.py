@@ -291,5 +291,5 @@ def _select_missing(batch: LiveBatch, statuses: DetectorStatuses) -> DetectorSta
         number: status
         for number, status in statuses.items()
         if status.state not in normal_states
-        or (status.state is DetectorState.QUEUED and status.reason not in {None, QUEUED_REASON})
+        or (status.reason is not None and status.state is DetectorState.QUEUED and status.reason != QUEUED_REASON)
     }

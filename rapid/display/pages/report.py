@@ -9,7 +9,7 @@ from rapid.base.text.plurals import pluralize
 from rapid.display.api.routes import DayObs
 from rapid.display.expired_products import prune_story
 from rapid.display.live.reader import EventReader
-from rapid.display.live.summaries import read_hindsight, read_stored_summaries, wait_for_hindsight
+from rapid.display.live.summaries import read_exact_summaries, read_hindsight, read_stored_summaries, wait_for_hindsight
 from rapid.display.pages.url_parameters import get_page_parameters
 from rapid.reports.page import IllustratedReport, render_reports
 from rapid.reports.report import list_regraded, night_report
@@ -24,6 +24,7 @@ def report_routes(reader: EventReader) -> APIRouter:
 
     async def make_report(day_obs: int) -> NightReport:
         hindsight = await wait_for_hindsight(reader, day_obs)
+        summaries = await read_exact_summaries(reader, day_obs)
         return await reader.query_results(
             lambda: night_report(
                 reader.camera,
@@ -31,6 +32,7 @@ def report_routes(reader: EventReader) -> APIRouter:
                 day_obs,
                 run=settings.run,
                 hindsight=hindsight,
+                stored_summaries=summaries,
                 requirements=settings.requirements,
             )
         )

@@ -357,6 +357,8 @@ class ExposureSummary(JobKindMixin, NoExtraFieldsModel):
     @property
     def kept_note(self) -> str:
         """A sentence for wherever its grade is given, if it keeps an earlier result; otherwise empty."""
+        if not any(status.reason for status in self.detectors.values()):  # This is quicker, and nearly always so.
+            return ""
         reasons = [status.reason for status in self.detectors.values() if status.state is DetectorState.FINISHED]
         if not (reason := next(filter(None, reasons), None)):
             return ""

@@ -6,6 +6,7 @@ import io
 import httpx
 import pytest
 
+from rapid.display.live.reader import EventReader
 from rapid.stores.exclusions.bad_exposures import BadExposureStore
 from tests.support.stores.hindsight import CAMERA, DAY_OBS, expose
 from tests.support.waiting import TIMEOUT_S, wait_until
@@ -31,6 +32,19 @@ def test_all_routes_agree_on_a_night_that_began_under_cloud(make_stage, serve, i
     assert transparency == pytest.approx(0.4, abs=0.03)
     assert row["metrics"]["transparency_median"] == handover["min_transparency"]["value"] == transparency
     assert table[0]["verdict"].lower() == "bad"
+
+
+def test_a_report_reads_the_night_again_only_if_the_store_has_more_than_the_display(make_stage, serve, monkeypatch):
+    stage = make_stage(CAMERA)
+    expose(stage.results, 1)
+    with httpx.Client(base_url=f"{serve(stage.settings)}/api", timeout=TIMEOUT_S) as client:
+        wait_until(lambda: client.get("/now").json()["exposure"], "the night to be loaded")
+        with monkeypatch.context() as patch:
+            patch.delattr(EventReader, "read_summaries")
+            assert client.get(f"/nights/{DAY_OBS}/report").json()["n_exposures"] == 1
+
+        expose(stage.results, 2)  # It sends no event.
+        assert client.get(f"/nights/{DAY_OBS}/report").json()["n_exposures"] == 2
 
 
 def test_an_excluded_exposure_is_bad_for_the_pages_and_the_csv(make_stage, serve):
