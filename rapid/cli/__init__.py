@@ -8,7 +8,7 @@ from typing import Annotated, TextIO, cast
 import typer
 
 from rapid.base.runtime.offline import keep_astropy_offline
-from rapid.base.runtime.process_start import with_rare_collections
+from rapid.base.runtime.process_start import as_short_command
 from rapid.base.text.plain_text import PlainOutput, format_error_message
 from rapid.cli.commands import COMMAND_WORDS, SHOWS_ALL_COMMANDS, RapidGroup
 from rapid.cli.config_option import list_command_words, move_option_first, use_settings_file
@@ -104,7 +104,7 @@ def main() -> None:
     sys.stderr = cast(TextIO, RedactedOutput(sys.stderr))
     keep_astropy_offline()
     try:
-        with with_rare_collections() if _is_short(sys.argv[1:]) else contextlib.nullcontext():
+        with as_short_command() if _is_short(sys.argv[1:]) else contextlib.nullcontext():
             _run_command()
     except SystemExit as end:
         if not isinstance(end.code, str):

@@ -16,7 +16,7 @@ SINGLE_THREAD_ENV = dict.fromkeys(
 """Environment that limits numerical libraries to one thread, because many processes share the cores."""
 
 N_OBJECTS_PER_RARE_COLLECTION = 100_000
-"""Number of new objects between two garbage collections in a short command. Python's default is 700 to 2000."""
+"""Number of new objects between two garbage collections that are rare. Python's default is 700 to 2000."""
 
 DEFER_BUILD_VARIABLE = "_RAPID_DEFER_BUILD"
 """Variable that `rapid.documents` reads when it is imported. It is not a user setting."""
@@ -76,18 +76,24 @@ def with_startup() -> Iterator[None]:
 
 @contextlib.contextmanager
 def with_rare_collections() -> Iterator[None]:
+    """Collect garbage rarely. Collections take a third of the time of code that makes many objects, and few cycles."""
+    thresholds = gc.get_threshold()
+    gc.set_threshold(N_OBJECTS_PER_RARE_COLLECTION)
+    try:
+        yield
+    finally:
+        gc.set_threshold(*thresholds)
+
+
+@contextlib.contextmanager
+def as_short_command() -> Iterator[None]:
     """Run a command that spends most of its time starting, and is never told that it is ready.
 
     Garbage is still collected, because such a command may also watch a night, or process a folder.
     """
-    thresholds = gc.get_threshold()
-    with with_startup():
-        gc.set_threshold(N_OBJECTS_PER_RARE_COLLECTION)
+    with with_startup(), with_rare_collections():
         gc.enable()
-        try:
-            yield
-        finally:
-            gc.set_threshold(*thresholds)
+        yield
 
 
 def is_starting() -> bool:

@@ -5,8 +5,9 @@ page. So a row has only scalars, fold-outs (expandable cells with a flat table o
 """
 
 import contextlib
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
+from functools import cache, partial
 from typing import Any
 
 from payloads.measured import as_finite_float
@@ -39,6 +40,9 @@ WAITING, FAILED, PARTIAL = "…", "✗", "–"
 """Symbols in a channel's cell without an image: still to come; failed; missing. Every font has them, while emoji may
 appear as boxes in a control room's browser."""
 
+_SkyReader = Callable[[], dict[str, float]]
+
+_NOT_MISSING_STATES = frozenset({DetectorState.FINISHED, DetectorState.EXCLUDED})
 _FAILED_STATES = frozenset({DetectorState.FAILED, DetectorState.QUARANTINED})
 _PENDING_STATES = frozenset(
     {DetectorState.WAITING, DetectorState.QUEUED, DetectorState.RUNNING, DetectorState.SUPERSEDED}
@@ -119,10 +123,11 @@ def make_row(catalogue: RubinTVConfig, camera: CameraSpec, exposure: ExposureSum
     `merge_rows` combines the rows of several pipelines.
     """
     row: Row = {}
+    read_sky = cache(partial(_read_sky_values, exposure))
     for column in catalogue.get_columns(camera):
         if column.image_types and exposure.image_type not in column.image_types:
             continue
-        value, colour_class = _make_cell(column, exposure)
+        value, colour_class = _make_cell(column, exposure, read_sky)
         if value is None and column.kind != "detectors":
             continue
         row[column.name] = value
@@ -235,14 +240,16 @@ def _not_read_out(summary: ExposureSummary) -> list[int]:
     return detectors_not_read_out(camera, summary.control, summary.detectors)
 
 
-def _make_cell(column: ColumnSpec, exposure: ExposureSummary | QueuedExposure) -> tuple[Cell, str | None]:
+def _make_cell(
+    column: ColumnSpec, exposure: ExposureSummary | QueuedExposure, read_sky: _SkyReader
+) -> tuple[Cell, str | None]:
     match column.kind:
         case "image_type":
             return exposure.image_type, _STRIPE_CLASS_BY_IMAGE_TYPE.get(exposure.image_type)
         case "filter":
             return _filter_cell(column, exposure)
         case "time":
-            return _read_first_available_value(column, exposure), None
+            return _read_first_available_value(column, exposure, read_sky), None
         case "detectors":
             return _detectors_cell(exposure)
         case "state":
@@ -263,13 +270,15 @@ def _make_cell(column: ColumnSpec, exposure: ExposureSummary | QueuedExposure) -
             # The label is the count, because the button fits only three characters.
             return fold_out(str(len(shown_metrics)), shown_metrics), None
         case _:
-            value = _read_first_available_value(column, exposure)
+            value = _read_first_available_value(column, exposure, read_sky)
             if isinstance(value, int | float) and not isinstance(value, bool) and column.scale != 1.0:
                 value = to_scalar(value * column.scale, digits=column.digits)
             return value, column.colours.get(value) if isinstance(value, str) else _choose_colour(column, value)
 
 
-def _read_first_available_value(column: ColumnSpec, exposure: ExposureSummary | QueuedExposure) -> FlatValue:
+def _read_first_available_value(
+    column: ColumnSpec, exposure: ExposureSummary | QueuedExposure, read_sky: _SkyReader
+) -> FlatValue:
     for source in column.sources:
         section, _, name = source.partition(".")
         if section == "summary":
@@ -277,7 +286,7 @@ def _read_first_available_value(column: ColumnSpec, exposure: ExposureSummary | 
         elif section == "info":
             value = exposure.info.get(name)
         elif section == "sky":
-            value = _read_sky_values(exposure).get(name)
+            value = read_sky().get(name)
         else:
             value = getattr(exposure, section, {}).get(name)
         shown = to_scalar(value, digits=column.digits)
@@ -364,7 +373,7 @@ def _missing_cell(exposure: ExposureSummary | QueuedExposure) -> Cell:
     missing = {
         f"{number:03d}": f"{status.state.value}: {status.reason}" if status.reason else status.state.value
         for number, status in sorted(exposure.detectors.items())
-        if status.state not in {DetectorState.FINISHED, DetectorState.EXCLUDED}
+        if status.state not in _NOT_MISSING_STATES
     }
     missing |= {f"{number:03d}": "was not read out" for number in _not_read_out(exposure)}
     if not missing:

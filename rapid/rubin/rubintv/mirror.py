@@ -16,6 +16,7 @@ import structlog
 from rapid.base.runtime.backoff import wait_for_event
 from rapid.base.runtime.clock import utc_now
 from rapid.base.runtime.outage import Outage
+from rapid.base.runtime.process_start import with_rare_collections
 from rapid.base.runtime.tasks import background_tasks, run_until_first_ends
 from rapid.base.runtime.threads import in_thread
 from rapid.coordination.control.store import AsyncControlStore
@@ -204,7 +205,8 @@ class RubinTVMirror(Mirror):
         """Read the newest nights from the results store, and queue the objects that RubinTV's bucket lacks."""
         nights = await asyncio.to_thread(self._results.nights, self._camera)
         for day_obs, _ in nights[: self._n_nights]:
-            await self.read_night(day_obs)
+            with with_rare_collections():
+                await self.read_night(day_obs)
 
     async def read_night(self, day_obs: int) -> int:
         """Queue everything of a night, and return the number of its summaries.

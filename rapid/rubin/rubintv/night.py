@@ -56,6 +56,7 @@ class PublishedNight:
         self.day_obs = day_obs
         self._catalogue = catalogue
         self._exposures: dict[int, _ExposureRows] = {}
+        self._batches_with_rows: dict[str, set[tuple[int, str]]] = {camera.name: set() for camera in catalogue.cameras}
         self._lock = threading.Lock()
 
     def put(self, update: ExposureSummary | QueuedExposure) -> bool:
@@ -85,8 +86,10 @@ class PublishedNight:
             for camera in self._catalogue.cameras:
                 camera_rows = exposure.rows.setdefault(camera.name, {})
                 camera_rows.pop(update.pipeline, None)
+                self._batches_with_rows[camera.name].discard((update.exposure, update.pipeline))
                 if camera.name in rows:
                     camera_rows[update.pipeline] = rows[camera.name]
+                    self._batches_with_rows[camera.name].add((update.exposure, update.pipeline))
         return True
 
     def remove(self, exposure_id: int, pipeline: str) -> None:
@@ -96,8 +99,9 @@ class PublishedNight:
                 exposure.versions.pop(pipeline, None)
                 exposure.precedences.pop(pipeline, None)
                 exposure.summaries.pop(pipeline, None)
-                for rows in exposure.rows.values():
+                for camera, rows in exposure.rows.items():
                     rows.pop(pipeline, None)
+                    self._batches_with_rows[camera].discard((exposure_id, pipeline))
 
     @property
     def n_exposures(self) -> int:
@@ -113,7 +117,7 @@ class PublishedNight:
     def has_rows(self, camera: str) -> bool:
         """Whether a camera's table has any row. Unlike `get_rows`, it is quick enough to be asked for each summary."""
         with self._lock:
-            return any(exposure.rows.get(camera) for exposure in self._exposures.values())
+            return bool(self._batches_with_rows[camera])
 
     def get_rows(self, camera: str) -> dict[str, Row]:
         """Return the rows of a camera's table, by sequence number as text, in order.
