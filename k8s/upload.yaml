@@ -14,7 +14,7 @@ spec:
     seccompProfile: {type: RuntimeDefault}
   containers:
     - name: upload
-      image: ghcr.io/rapid-analysis/rapid:0.10.0
+      image: ghcr.io/rapid-analysis/rapid:0.11.0
       command: [sleep, infinity]
       securityContext: {allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: {drop: [ALL]}}
       resources:

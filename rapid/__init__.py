@@ -11,4 +11,4 @@ if (
 ):
     del sys.path[0]
 
-__version__ = "0.10.0"
+__version__ = "0.11.0"

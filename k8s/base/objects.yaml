@@ -360,7 +360,7 @@ spec:
         matchLabelKeys: [app.kubernetes.io/component, rapid/group, pod-template-hash]
       initContainers:
       - name: kernels
-        image: ghcr.io/rapid-analysis/rapid:0.10.0
+        image: ghcr.io/rapid-analysis/rapid:0.11.0
         command: [cp, -a, /opt/rapid/kernels, /cache/numba]
         securityContext:
           allowPrivilegeEscalation: false
@@ -375,7 +375,7 @@ spec:
         - {name: cache, mountPath: /cache}
       containers:
       - name: rapid
-        image: ghcr.io/rapid-analysis/rapid:0.10.0
+        image: ghcr.io/rapid-analysis/rapid:0.11.0
         imagePullPolicy: IfNotPresent
         args: [display, --host, 0.0.0.0, --port, '9090']
         envFrom:
@@ -496,7 +496,7 @@ spec:
         matchLabelKeys: [app.kubernetes.io/component, rapid/group, pod-template-hash]
       initContainers:
       - name: kernels
-        image: ghcr.io/rapid-analysis/rapid:0.10.0
+        image: ghcr.io/rapid-analysis/rapid:0.11.0
         command: [cp, -a, /opt/rapid/kernels, /cache/numba]
         securityContext:
           allowPrivilegeEscalation: false
@@ -511,7 +511,7 @@ spec:
         - {name: cache, mountPath: /cache}
       containers:
       - name: rapid
-        image: ghcr.io/rapid-analysis/rapid:0.10.0
+        image: ghcr.io/rapid-analysis/rapid:0.11.0
         imagePullPolicy: IfNotPresent
         args: [gather]
         envFrom:
@@ -625,7 +625,7 @@ spec:
         matchLabelKeys: [app.kubernetes.io/component, rapid/group, pod-template-hash]
       initContainers:
       - name: migrate
-        image: ghcr.io/rapid-analysis/rapid:0.10.0
+        image: ghcr.io/rapid-analysis/rapid:0.11.0
         imagePullPolicy: IfNotPresent
         args: [migrate, --stop-pods]
         envFrom:
@@ -654,7 +654,7 @@ spec:
         - {name: cameras, mountPath: /site/cameras, readOnly: true}
         - {name: pipelines, mountPath: /site/pipelines, readOnly: true}
       - name: kernels
-        image: ghcr.io/rapid-analysis/rapid:0.10.0
+        image: ghcr.io/rapid-analysis/rapid:0.11.0
         command: [cp, -a, /opt/rapid/kernels, /cache/numba]
         securityContext:
           allowPrivilegeEscalation: false
@@ -669,7 +669,7 @@ spec:
         - {name: cache, mountPath: /cache}
       containers:
       - name: rapid
-        image: ghcr.io/rapid-analysis/rapid:0.10.0
+        image: ghcr.io/rapid-analysis/rapid:0.11.0
         imagePullPolicy: IfNotPresent
         args: [head]
         envFrom:
@@ -802,7 +802,7 @@ spec:
         matchLabelKeys: [app.kubernetes.io/component, rapid/group, pod-template-hash]
       initContainers:
       - name: kernels
-        image: ghcr.io/rapid-analysis/rapid:0.10.0
+        image: ghcr.io/rapid-analysis/rapid:0.11.0
         command: [cp, -a, /opt/rapid/kernels, /cache/numba]
         securityContext:
           allowPrivilegeEscalation: false
@@ -817,7 +817,7 @@ spec:
         - {name: cache, mountPath: /cache}
       containers:
       - name: rapid
-        image: ghcr.io/rapid-analysis/rapid:0.10.0
+        image: ghcr.io/rapid-analysis/rapid:0.11.0
         imagePullPolicy: IfNotPresent
         args: [publish]
         envFrom:
@@ -925,7 +925,7 @@ spec:
         - {name: RAPID_PIPELINE_PATH, value: /site/pipelines}
         envFrom:
         - configMapRef: {name: rapid-settings}
-        image: ghcr.io/rapid-analysis/rapid:0.10.0
+        image: ghcr.io/rapid-analysis/rapid:0.11.0
         imagePullPolicy: IfNotPresent
         livenessProbe:
           failureThreshold: 6
@@ -1054,7 +1054,7 @@ spec:
         matchLabelKeys: [app.kubernetes.io/component, rapid/group, pod-template-hash]
       initContainers:
       - name: kernels
-        image: ghcr.io/rapid-analysis/rapid:0.10.0
+        image: ghcr.io/rapid-analysis/rapid:0.11.0
         command: [cp, -a, /opt/rapid/kernels, /cache/numba]
         securityContext:
           allowPrivilegeEscalation: false
@@ -1069,7 +1069,7 @@ spec:
         - {name: cache, mountPath: /cache}
       containers:
       - name: rapid
-        image: ghcr.io/rapid-analysis/rapid:0.10.0
+        image: ghcr.io/rapid-analysis/rapid:0.11.0
         imagePullPolicy: IfNotPresent
         args: [worker]
         envFrom:
@@ -1198,7 +1198,7 @@ spec:
         matchLabelKeys: [app.kubernetes.io/component, rapid/group, pod-template-hash]
       initContainers:
       - name: kernels
-        image: ghcr.io/rapid-analysis/rapid:0.10.0
+        image: ghcr.io/rapid-analysis/rapid:0.11.0
         command: [cp, -a, /opt/rapid/kernels, /cache/numba]
         securityContext:
           allowPrivilegeEscalation: false
@@ -1213,7 +1213,7 @@ spec:
         - {name: cache, mountPath: /cache}
       containers:
       - name: rapid
-        image: ghcr.io/rapid-analysis/rapid:0.10.0
+        image: ghcr.io/rapid-analysis/rapid:0.11.0
         imagePullPolicy: IfNotPresent
         args: [worker]
         envFrom:
@@ -1338,7 +1338,7 @@ spec:
         matchLabelKeys: [app.kubernetes.io/component, rapid/group, pod-template-hash]
       initContainers:
       - name: kernels
-        image: ghcr.io/rapid-analysis/rapid:0.10.0
+        image: ghcr.io/rapid-analysis/rapid:0.11.0
         command: [cp, -a, /opt/rapid/kernels, /cache/numba]
         securityContext:
           allowPrivilegeEscalation: false
@@ -1353,7 +1353,7 @@ spec:
         - {name: cache, mountPath: /cache}
       containers:
       - name: rapid
-        image: ghcr.io/rapid-analysis/rapid:0.10.0
+        image: ghcr.io/rapid-analysis/rapid:0.11.0
         imagePullPolicy: IfNotPresent
         args: [worker]
         envFrom:

@@ -3,7 +3,7 @@
 instance: latiss
 shadow: true
 
-image: ghcr.io/rapid-analysis/rapid-stack:0.10.0
+image: ghcr.io/rapid-analysis/rapid-stack:0.11.0
 imagePullSecrets: [pull-secret]
 userId: 73006
 

@@ -2,7 +2,7 @@
 # Begin with `shadow: true`; see docs/howto/summit.md.
 
 # It must have the versions of ts_wep and donut_viz that the summit uses, because they define the set point.
-image: ghcr.io/rapid-analysis/rapid-stack:0.10.0
+image: ghcr.io/rapid-analysis/rapid-stack:0.11.0
 imagePullSecrets: [pull-secret]
 userId: 73006
 

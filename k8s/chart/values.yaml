@@ -1,7 +1,7 @@
 # The defaults are for a small site: one machine with two cores and 8 GB, storage in folders, and one worker.
 
 # -- Image of all roles
-image: ghcr.io/rapid-analysis/rapid:0.10.0
+image: ghcr.io/rapid-analysis/rapid:0.11.0
 
 # -- Names of the secrets with which images are pulled
 imagePullSecrets: []
@@ -189,7 +189,7 @@ neighbours:
 ingest:
   # -- Whether to ingest raws into a Butler repository on a volume
   enabled: false
-  image: ghcr.io/rapid-analysis/rapid-butler:0.10.0
+  image: ghcr.io/rapid-analysis/rapid-butler:0.11.0
   volume: {size: 20Gi, accessMode: ReadWriteOnce}
   resources:
     requests: {cpu: 500m, memory: 512Mi, ephemeral-storage: 100Mi}

@@ -222,7 +222,7 @@ def rollout(
 ) -> None:
     """Update a worker group to a new image, with a canary and automatic rollback.
 
-    Example: rapid cluster rollout science ghcr.io/rapid-analysis/rapid:0.10.0 --exposures 5
+    Example: rapid cluster rollout science ghcr.io/rapid-analysis/rapid:0.11.0 --exposures 5
 
     The workers of one raft (3 x 3 CCDs) are updated first. Their run times, failures and measurements are compared with
     those of the same detectors before the update, and with those of the other detectors. If they are as good, the other

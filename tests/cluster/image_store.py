@@ -18,7 +18,7 @@ from tests.run_all import ROOT
 STORE = LAYERS.with_name("containerd")
 EARLIER_COMMIT = "3799aab7"
 NEW, EARLIER, SLOW, BROKEN = (
-    f"ghcr.io/rapid-analysis/rapid:{tag}" for tag in ("0.10.0", EARLIER_COMMIT, "slow", "broken")
+    f"ghcr.io/rapid-analysis/rapid:{tag}" for tag in ("0.11.0", EARLIER_COMMIT, "slow", "broken")
 )
 WITH_PLUGIN, PLUGIN = f"{NEW}-extras1", "docs/examples/summit_extras"
 WITH_BUTLER = "localhost/rapid-butler:1"

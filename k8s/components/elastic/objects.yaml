@@ -72,7 +72,7 @@ spec:
         seccompProfile: {type: RuntimeDefault}
       containers:
       - name: rapid
-        image: ghcr.io/rapid-analysis/rapid:0.10.0
+        image: ghcr.io/rapid-analysis/rapid:0.11.0
         imagePullPolicy: IfNotPresent
         args: [cluster, elastic]
         envFrom:

@@ -1,6 +1,6 @@
 # syntax=docker/dockerfile:1
 # The standard image with the Butler added: docker build -f k8s/components/ingest/Dockerfile -t rapid-butler .
-ARG RAPID=ghcr.io/rapid-analysis/rapid:0.10.0
+ARG RAPID=ghcr.io/rapid-analysis/rapid:0.11.0
 FROM ${RAPID}
 USER 0:0
 COPY requirements-test.lock /tmp/

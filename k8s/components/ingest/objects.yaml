@@ -77,7 +77,7 @@ spec:
         seccompProfile: {type: RuntimeDefault}
       containers:
       - name: rapid
-        image: ghcr.io/rapid-analysis/rapid-butler:0.10.0
+        image: ghcr.io/rapid-analysis/rapid-butler:0.11.0
         imagePullPolicy: IfNotPresent
         args: [ingest]
         envFrom:

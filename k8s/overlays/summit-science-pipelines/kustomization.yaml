@@ -13,7 +13,7 @@ patches:
       template:
         spec:
           containers:
-          - {name: rapid, image: 'ghcr.io/rapid-analysis/rapid-stack:0.10.0'}
+          - {name: rapid, image: 'ghcr.io/rapid-analysis/rapid-stack:0.11.0'}
 - target: {kind: Deployment, name: rapid-display}
   patch: |
     apiVersion: apps/v1
@@ -23,9 +23,9 @@ patches:
       template:
         spec:
           initContainers:
-          - {name: kernels, image: 'ghcr.io/rapid-analysis/rapid-stack:0.10.0'}
+          - {name: kernels, image: 'ghcr.io/rapid-analysis/rapid-stack:0.11.0'}
           containers:
-          - {name: rapid, image: 'ghcr.io/rapid-analysis/rapid-stack:0.10.0'}
+          - {name: rapid, image: 'ghcr.io/rapid-analysis/rapid-stack:0.11.0'}
 - target: {kind: Deployment, name: rapid-gather}
   patch: |
     apiVersion: apps/v1
@@ -35,10 +35,10 @@ patches:
       template:
         spec:
           initContainers:
-          - {name: kernels, image: 'ghcr.io/rapid-analysis/rapid-stack:0.10.0'}
+          - {name: kernels, image: 'ghcr.io/rapid-analysis/rapid-stack:0.11.0'}
           containers:
           - name: rapid
-            image: ghcr.io/rapid-analysis/rapid-stack:0.10.0
+            image: ghcr.io/rapid-analysis/rapid-stack:0.11.0
             resources:
               limits: {memory: 8Gi}
               requests: {memory: 6Gi}
@@ -51,10 +51,10 @@ patches:
       template:
         spec:
           initContainers:
-          - {name: migrate, image: 'ghcr.io/rapid-analysis/rapid-stack:0.10.0'}
-          - {name: kernels, image: 'ghcr.io/rapid-analysis/rapid-stack:0.10.0'}
+          - {name: migrate, image: 'ghcr.io/rapid-analysis/rapid-stack:0.11.0'}
+          - {name: kernels, image: 'ghcr.io/rapid-analysis/rapid-stack:0.11.0'}
           containers:
-          - {name: rapid, image: 'ghcr.io/rapid-analysis/rapid-stack:0.10.0'}
+          - {name: rapid, image: 'ghcr.io/rapid-analysis/rapid-stack:0.11.0'}
 - target: {kind: Deployment, name: rapid-publish}
   patch: |
     apiVersion: apps/v1
@@ -64,9 +64,9 @@ patches:
       template:
         spec:
           initContainers:
-          - {name: kernels, image: 'ghcr.io/rapid-analysis/rapid-stack:0.10.0'}
+          - {name: kernels, image: 'ghcr.io/rapid-analysis/rapid-stack:0.11.0'}
           containers:
-          - {name: rapid, image: 'ghcr.io/rapid-analysis/rapid-stack:0.10.0'}
+          - {name: rapid, image: 'ghcr.io/rapid-analysis/rapid-stack:0.11.0'}
 - target: {kind: Deployment, name: rapid-rollback-0019-2}
   patch: |
     apiVersion: apps/v1
@@ -76,7 +76,7 @@ patches:
       template:
         spec:
           containers:
-          - {name: rapid, image: 'ghcr.io/rapid-analysis/rapid-stack:0.10.0'}
+          - {name: rapid, image: 'ghcr.io/rapid-analysis/rapid-stack:0.11.0'}
 - target: {kind: StatefulSet, name: rapid-worker-backlog}
   patch: |
     apiVersion: apps/v1
@@ -86,10 +86,10 @@ patches:
       template:
         spec:
           initContainers:
-          - {name: kernels, image: 'ghcr.io/rapid-analysis/rapid-stack:0.10.0'}
+          - {name: kernels, image: 'ghcr.io/rapid-analysis/rapid-stack:0.11.0'}
           containers:
           - name: rapid
-            image: ghcr.io/rapid-analysis/rapid-stack:0.10.0
+            image: ghcr.io/rapid-analysis/rapid-stack:0.11.0
             resources:
               limits: {memory: 8Gi}
               requests: {memory: 6Gi}
@@ -102,10 +102,10 @@ patches:
       template:
         spec:
           initContainers:
-          - {name: kernels, image: 'ghcr.io/rapid-analysis/rapid-stack:0.10.0'}
+          - {name: kernels, image: 'ghcr.io/rapid-analysis/rapid-stack:0.11.0'}
           containers:
           - name: rapid
-            image: ghcr.io/rapid-analysis/rapid-stack:0.10.0
+            image: ghcr.io/rapid-analysis/rapid-stack:0.11.0
             resources:
               limits: {memory: 8Gi}
               requests: {memory: 6Gi}
@@ -118,10 +118,10 @@ patches:
       template:
         spec:
           initContainers:
-          - {name: kernels, image: 'ghcr.io/rapid-analysis/rapid-stack:0.10.0'}
+          - {name: kernels, image: 'ghcr.io/rapid-analysis/rapid-stack:0.11.0'}
           containers:
           - name: rapid
-            image: ghcr.io/rapid-analysis/rapid-stack:0.10.0
+            image: ghcr.io/rapid-analysis/rapid-stack:0.11.0
             resources:
               limits: {memory: 8Gi}
               requests: {memory: 6Gi}

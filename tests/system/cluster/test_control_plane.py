@@ -486,7 +486,7 @@ def operator(plane: ControlPlane, monkeypatch: pytest.MonkeyPatch) -> None:
         ("drain rapid-worker-science-0 --node node-1", "specify pods, or one node with --node"),
         ("drain rapid-worker-science-7", "no such pod: rapid-worker-science-7"),
         ("drain --node nope", "no such pod: on node nope"),
-        ("rollout backlog ghcr.io/rapid-analysis/rapid:0.10.0", "already has ghcr.io/rapid-analysis/rapid:0.10.0; to restart"),
+        ("rollout backlog ghcr.io/rapid-analysis/rapid:0.11.0", "already has ghcr.io/rapid-analysis/rapid:0.11.0; to restart"),
         ("rollout nope rapid:2", "nope does not exist; the groups are"),
         ("rollout backlog rapid\t2", "is not the name of an image"),
     ],

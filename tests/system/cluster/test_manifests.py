@@ -392,7 +392,7 @@ def test_pods_that_run_the_science_pipelines_have_their_image_and_memory():
     pods = dict(list_pods(render(K8S / "overlays" / "summit-science-pipelines")))
     for name in ("rapid-worker-science", "rapid-worker-backlog", "rapid-worker-wavefront", "rapid-gather"):
         [container] = pods[name]["containers"]
-        assert container["image"].endswith("/rapid-stack:0.10.0"), name
+        assert container["image"].endswith("/rapid-stack:0.11.0"), name
         assert int(container["resources"]["requests"]["memory"].removesuffix("Gi")) * 2**30 > 5.0e9, name
 
 

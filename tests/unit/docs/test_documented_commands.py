@@ -46,7 +46,7 @@ def find_commands(text: str) -> Iterator[str]:
 
 def find_unknown_names(line: str, root: Any) -> Iterator[str]:
     """Yield the commands and options of a line that do not exist."""
-    command, takes_value, is_value = root, {"--help": False, "--version": False}, False
+    command, takes_value, is_value = root, {"--help": False, "--help-all": False, "--version": False}, False
     for word in shlex.split(line):
         if word in SHELL_OPERATORS:
             return
