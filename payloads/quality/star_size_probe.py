@@ -4,6 +4,7 @@ A few cutouts are searched for bright peaks. A block is narrower than all but a 
 that binning loses no star, and leaves stars wider than hot pixels.
 """
 
+import math
 from typing import NamedTuple
 
 import cv2
@@ -48,10 +49,16 @@ def probe_stars(image: NDArray[np.float32], mask: NDArray[np.int32] | None) -> P
     for centre in CUTOUT_CENTRES:
         starts = (round(fraction * side) - CUTOUT_PX // 2 for fraction, side in zip(centre, image.shape, strict=True))
         region = tuple(slice(start, start + CUTOUT_PX) for start in starts)
-        of_cutout, is_cutout_smooth = _measure_shoulders(image[region], None if mask is None else mask[region])
-        shoulders, is_smooth = np.hstack([shoulders, of_cutout]), is_smooth and is_cutout_smooth
+        cutout = np.nan_to_num(image[region], posinf=0.0, neginf=0.0)
+        noise, structure = _measure_noise_and_structure(cutout)
+        is_smooth = is_smooth and structure <= MAX_SMOOTH_STRUCTURE * noise
         if is_smooth and image.size < MIN_PROBED_PIXELS:
             return ProbedStars()
+
+        min_height = max(MIN_PEAK_SIGMA * noise, MIN_PEAK_TO_STRUCTURE * structure)
+        shoulders = np.hstack(
+            [shoulders, _measure_shoulders(cutout, None if mask is None else mask[region], min_height)]
+        )
         if shoulders.shape[1] >= 2 * MIN_PEAKS:
             break
     if shoulders.shape[1] < MIN_PEAKS:
@@ -62,21 +69,27 @@ def probe_stars(image: NDArray[np.float32], mask: NDArray[np.int32] | None) -> P
     return ProbedStars((1, *FACTORS)[np.count_nonzero(are_wide_enough)], are_compact=not are_wide_enough[-1])
 
 
-def _measure_shoulders(cutout: NDArray[np.float32], mask: NDArray[np.int32] | None) -> tuple[NDArray[np.float64], bool]:
-    """Return the relative level of each peak along its narrower axis, half of each of the `FACTORS` away from it.
-
-    The second value says whether the sky is smooth.
-    """
-    cutout = np.nan_to_num(cutout, posinf=0.0, neginf=0.0)
-    curvature = np.asarray(np.diff(cutout[::8], n=2), np.float32)  # The slopes of a nebula cancel in it.
-    noise = clipped_scatter(curvature.ravel()) / np.sqrt(6.0)
+def _read_with_sky(cutout: NDArray[np.float32], *, step: int = 1) -> tuple[NDArray[np.float32], NDArray[np.float32]]:
+    """Return every ``step``-th pixel along both axes, without a margin of `SKY_DISTANCE_PX`, and the sky around each."""
     d = SKY_DISTANCE_PX
-    inner = cutout[d:-d, d:-d]
-    sides = cutout[: -2 * d, d:-d], cutout[2 * d :, d:-d], cutout[d:-d, : -2 * d], cutout[d:-d, 2 * d :]
-    sky = np.asarray((sides[0] + sides[1] + sides[2] + sides[3]) / 4, np.float32)
-    structure = clipped_scatter((inner - sky)[::4, ::4].ravel())
-    min_height = max(MIN_PEAK_SIGMA * noise, MIN_PEAK_TO_STRUCTURE * structure)
+    before, middle, after = slice(None, -2 * d, step), slice(d, -d, step), slice(2 * d, None, step)
+    sky = (cutout[before, middle] + cutout[after, middle] + cutout[middle, before] + cutout[middle, after]) / 4
+    return cutout[middle, middle], np.asarray(sky, np.float32)
 
+
+def _measure_noise_and_structure(cutout: NDArray[np.float32]) -> tuple[float, float]:
+    """Return the noise of a pixel, and the scatter of the pixels about the sky around them."""
+    curvature = np.asarray(np.diff(cutout[::8], n=2), np.float32)  # The slopes of a nebula cancel in it.
+    pixels, sky = _read_with_sky(cutout, step=4)
+    return clipped_scatter(curvature.ravel()) / math.sqrt(6.0), clipped_scatter((pixels - sky).ravel())
+
+
+def _measure_shoulders(
+    cutout: NDArray[np.float32], mask: NDArray[np.int32] | None, min_height: float
+) -> NDArray[np.float64]:
+    """Return the relative level of each peak along its narrower axis, half of each of the `FACTORS` away from it."""
+    d = SKY_DISTANCE_PX
+    inner, sky = _read_with_sky(cutout)
     is_highest = cutout == cv2.dilate(cutout, np.ones((5, 5), np.uint8))
     if mask is not None:
         is_highest &= mask & (UNDETECTABLE_PLANES | SAT) == 0
@@ -89,4 +102,4 @@ def _measure_shoulders(cutout: NDArray[np.float32], mask: NDArray[np.int32] | No
 
     is_star = read_pair(0, 1) + read_pair(1, 0) > 2 * MAX_HOT_PIXEL_RATIO
     shoulders = [np.minimum(read_pair(0, factor // 2), read_pair(factor // 2, 0))[is_star] for factor in FACTORS]
-    return np.array(shoulders), bool(structure <= MAX_SMOOTH_STRUCTURE * noise)
+    return np.array(shoulders)
