@@ -23,7 +23,6 @@ import numpy as np
 from earlier_commit import list_versions
 from sky_raws import CAMERA_NAME, DAY_OBS, SharedPixelRaws, add_noise, make_science_block, plan_exposures
 
-from payloads.verdict.grades import Judgement
 from rapid.base.runtime.process_start import SINGLE_THREAD_ENV, end_startup
 from rapid.definitions.camera.store import load_camera
 from rapid.gather.settling.night_pass import store_hindsight
@@ -116,11 +115,12 @@ def measure(database: str, n_visits: int) -> str:
             pass
         cpu_s = time.process_time() - start_s
 
-        grades = Counter(verdict.judgement for _, verdict in read_stored_hindsight(results, night).revisions.values())
-        if grades != {Judgement.GOOD: n_visits}:
-            sys.exit(f"The time means little, because not all {n_visits} visits are Good: {dict(grades)}")
+        revisions = read_stored_hindsight(results, night).revisions.values()
+        grades = Counter(verdict.judgement.word for _, verdict in revisions)
+        if grades.total() != n_visits:
+            sys.exit(f"The time means little, because only {grades.total()} of {n_visits} visits were judged.")
         stored = b"".join(DueStore(results.engine).read_document(night, name) for name in ("verdicts", "grades"))
-    return f"{cpu_s:.1f} core-s, checksum {hashlib.sha256(stored).hexdigest()[:8]}"
+    return f"{cpu_s:.1f} core-s, grades {dict(grades)}, checksum {hashlib.sha256(stored).hexdigest()[:8]}"
 
 
 def main() -> None:

@@ -139,7 +139,8 @@ def main() -> None:
     print(f"  sky [electron]            {ours['sky_level_e']:8.1f} {sky:8.1f} {their_sky:12.1f}")
     print(f"  sigma of moments [px]     {ours['psf_sigma_px']:8.3f} {sigma:8.3f} {their_sigma:12.3f}")
     print(f"  sources                   {ours['n_sources']:8d} {n_sources:8d}")
-    if not np.allclose((ours["sky_level_e"], ours["psf_sigma_px"]), (sky, sigma), rtol=MAX_DISAGREEMENT):
+    compared = {"sky_level_e": sky} | ({"psf_sigma_px": sigma} if sigma > 0 else {})  # galsim gives -1 if it fails.
+    if not all(np.isclose(ours[name], value, rtol=MAX_DISAGREEMENT) for name, value in compared.items()):
         sys.exit("The times mean little, because our measurements differ from those of the peers.")
     del frame
     payload_times_ms: list[list[float]] = []
