@@ -89,11 +89,24 @@ def with_rare_collections() -> Iterator[None]:
 def as_short_command() -> Iterator[None]:
     """Run a command that spends most of its time starting, and is never told that it is ready.
 
-    Garbage is still collected, because such a command may also watch a night, or process a folder.
+    Garbage is still collected, because such a command may also watch a night, or process a folder. But the objects that
+    were made while modules were being imported are left out.
     """
+    n_modules = 0
+
+    def spare_new_modules(phase: str, _info: object) -> None:
+        nonlocal n_modules
+        if phase == "start" and n_modules != len(sys.modules):
+            n_modules = len(sys.modules)
+            gc.freeze()
+
     with with_startup(), with_rare_collections():
+        gc.callbacks.append(spare_new_modules)
         gc.enable()
-        yield
+        try:
+            yield
+        finally:
+            gc.callbacks.remove(spare_new_modules)
 
 
 def is_starting() -> bool:

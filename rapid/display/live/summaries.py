@@ -4,6 +4,7 @@ import asyncio
 import contextlib
 from concurrent.futures import Future
 from functools import partial
+from typing import Any
 
 from rapid.base.http.fair_queue import release_slot
 from rapid.display.live.broadcast import ServerSentEvent
@@ -122,7 +123,9 @@ async def read_exact_summaries(reader: EventReader, day_obs: int) -> list[Exposu
         list_states = partial(reader.results.list_summary_states, reader.camera.name, day_obs=day_obs)
         states = (await reader.query_results(partial(list_states, run=reader.settings.run))).values()
         in_memory = {(summary.exposure, summary.pipeline): summary for summary in night.summaries}
-        stored = {(exposure, pipeline): (at, n_changes) for _, exposure, pipeline, at, n_changes in states}
+        stored: dict[Any, Any] = {
+            (exposure, pipeline): (at, n_changes) for _, exposure, pipeline, at, n_changes in states
+        }
         known = {key: (to_naive_utc(one.gathered_at), night.change_counts.get(key)) for key, one in in_memory.items()}
         if stored == known:
             return [in_memory[key] for key in stored]

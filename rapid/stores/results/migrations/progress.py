@@ -69,9 +69,9 @@ def read_progress(connection: sa.Connection) -> MigrationProgress:
 def describe_positions(connection: sa.Connection, progress: MigrationProgress) -> Iterator[str]:
     """Yield how many rows are done of each table that a revision has begun and not finished."""
     for table_name, last_key in progress.positions:
-        keys = map(sa.column, sa.inspect(connection).get_pk_constraint(table_name)["constrained_columns"])
+        names = sa.inspect(connection).get_pk_constraint(table_name)["constrained_columns"]
         count = sa.select(sa.func.count()).select_from(sa.table(table_name))
-        n_done = connection.scalar(count.where(sa.tuple_(*keys) <= sa.tuple_(*json.loads(last_key))))
+        n_done = connection.scalar(count.where(sa.tuple_(*map(sa.column, names)) <= sa.tuple_(*json.loads(last_key))))
         if n_done != (n_rows := connection.scalar(count)):
             yield f"{n_done} of {n_rows} rows of {table_name} are done"
 
