@@ -38,7 +38,7 @@ class Mirror(ABC):
     Attributes
     ----------
     ready
-        It must set this event once it has read the stored nights. The role is not ready before.
+        An event to set once it has read the stored nights. The role waits for those of its own package.
     """
 
     name: str

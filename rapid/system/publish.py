@@ -20,6 +20,7 @@ from rapid.publish.role import LEASE_S
 from rapid.stores.alerts.silences import SilenceStore
 from rapid.stores.results.store import ResultsStore, open_results
 from rapid.system.adapters import Adapter, NightSender, PublishContext
+from rapid.system.adapters.guarded_mirror import GuardedMirror
 from rapid.system.adapters.running import collect, make_tasks
 from rapid.system.adapters.selection import has_destinations, keep_working, list_plugin_destinations, make_adapters
 from rapid.system.camera import load_and_register_camera
@@ -105,7 +106,8 @@ async def _run_publisher(
 
     sinks: list[RowSink] = []
     for name, adapter in on_duty.items():
-        sinks += collect(name, partial(adapter.make_mirrors, context))
+        mirrors = collect(name, partial(adapter.make_mirrors, context))
+        sinks += mirrors if is_packaged(ADAPTERS, name) else [GuardedMirror(name, mirror) for mirror in mirrors]
     sinks += deliveries
     alert_senders = make_alert_senders(settings, results, camera=camera.name, may_send=leadership.is_held)
     sinks += alert_senders if settings.has_duty(Duty.ALERTS) else []

@@ -36,10 +36,11 @@ def make_tasks(
     adapters: Mapping[str, Adapter], work: Callable[[Adapter], Awaitable[None]]
 ) -> list[Coroutine[Any, Any, None]]:
     """Return a coroutine for each adapter, which repeats its work after an error."""
-    return [_repeat_until_done(name, partial(work, adapter)) for name, adapter in adapters.items()]
+    return [repeat_until_done(name, partial(work, adapter)) for name, adapter in adapters.items()]
 
 
-async def _repeat_until_done(name: str, work: Callable[[], Awaitable[None]]) -> None:
+async def repeat_until_done(name: str, work: Callable[[], Awaitable[None]]) -> None:
+    """Do some work of an adapter, and begin again after each error."""
     outage = Outage(f"the adapter {name} cannot reach a server")
     while True:
         try:

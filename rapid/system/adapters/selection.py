@@ -3,7 +3,7 @@
 from collections.abc import Iterable, Mapping
 from pathlib import Path
 
-from rapid.base.runtime.plugins import DESTINATIONS, list_entry_points
+from rapid.base.runtime.plugins import ADAPTERS, DESTINATIONS, list_entry_points, report_unusable
 from rapid.definitions.duties import Duty
 from rapid.system.adapters.adapter import Adapter, overrides
 from rapid.system.adapters.registry import load_adapter_classes
@@ -11,8 +11,17 @@ from rapid.system.role_settings import RoleSettings
 
 
 def make_adapters(settings: RoleSettings) -> dict[str, Adapter]:
-    """Return all installed adapters by name, whether or not they are to work."""
-    return {name: adapter_class(settings) for name, adapter_class in load_adapter_classes().items()}
+    """Return all installed adapters by name, whether or not they are to work. One that cannot be made is left out."""
+    adapters = {}
+    for name, adapter_class in load_adapter_classes().items():
+        try:
+            adapter = adapter_class(settings)
+            _ = adapter.is_configured, list(adapter.list_folders())  # Every role asks for these.
+        except Exception as error:  # noqa: BLE001 - the roles work without it
+            report_unusable(ADAPTERS, name, f"{type(error).__name__}: {error}")
+        else:
+            adapters[name] = adapter
+    return adapters
 
 
 def keep_working(adapters: Mapping[str, Adapter]) -> dict[str, Adapter]:

@@ -24,6 +24,7 @@ EXAMPLE = re.search(r"```python\n(.*?)```", (ROOT / "docs/howto/adapters.md").re
 RAPID = (sys.executable, "-P", "-c", "from rapid.cli import main; main()")
 
 OTHERS = """
+from rapid.publish.destinations import Mirror
 from rapid.system.adapters import Adapter, SettingsGroup
 
 class Clash(Adapter):
@@ -38,6 +39,21 @@ class Failing(Adapter):
 
     async def run_in_publisher(self, context):
         raise KeyError("no login")
+
+    def make_mirrors(self, context):
+        return [BrokenMirror()]
+
+class BrokenMirror(Mirror):
+    name = "broken"
+    status = property(lambda self: 1 / 0)
+
+    async def run(self, *arguments):
+        raise KeyError("no login")
+
+    catch_up = drain = list_pending = run
+
+class Undecided(Adapter):
+    is_configured = property(lambda self: 1 / 0)
 
 def greet(name: str):
     "Greet somebody."
@@ -77,10 +93,13 @@ def publishing(folder: Path, environment: dict[str, str]):
 
 @pytest.mark.parametrize("shadow", [{}, {"RAPID_SHADOW": "true", "RAPID_DUTIES": "grade_files"}], ids=["live", "duty"])
 def test_the_adapter_of_the_manual_publishes_beside_failing_ones(tmp_path, shadow):
-    environment = install(tmp_path, "failing = others:Failing\nmissing = nowhere:Adapter\n") | shadow
+    environment = (
+        install(tmp_path, "failing = others:Failing\nundecided = others:Undecided\nmissing = nowhere:Adapter\n")
+        | shadow
+    )
     written = tmp_path / "grades" / "2026112000007.txt"
     with publishing(tmp_path, environment) as names:
-        assert names == ["grade_files"]
+        assert names == ["broken", "grade_files"]
         wait_until(lambda: written.exists() and written.read_text())
     assert written.read_text() == judge_metrics().judgement.value
 
