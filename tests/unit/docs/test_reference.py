@@ -49,7 +49,7 @@ def list_methods(cls):
     for base in cls.__mro__:
         if base.__module__.split(".")[0] in PACKAGES:
             annotations = inspect.get_annotations(base)  # In Python 3.14, this can add to the class's attributes.
-            for name, member in vars(base).items():
+            for name, member in list(vars(base).items()):  # A deferred model builds itself when it is asked.
                 is_field = name in annotations or inspect.ismemberdescriptor(member)
                 if hasattr(member, "__get__") and not (is_field or name.startswith(("_", "model_"))):
                     yield base.__name__, name
