@@ -270,11 +270,17 @@ class RubinTVMirror(Mirror):
             self._changed_nights.add(day_obs)
             self._report_due.set()
 
+    async def _load_night(self, day_obs: int) -> None:
+        """Read a night that is not in memory, because a table with only the changed rows would replace the whole one."""
+        if day_obs not in self._rubintv.nights:
+            await self.read_night(day_obs)
+
     async def _publish_newest(self, key: BatchKey) -> None:
         summary = await asyncio.to_thread(
             self._results.latest_summary, self._camera, key.exposure_id, pipeline=key.pipeline, run=key.run
         )
         if summary is not None:
+            await self._load_night(summary.day_obs)
             self._publish(summary)
         else:  # It was for a wrong image type, and the right pipeline follows.
             for night in self._rubintv.nights.values():
@@ -297,6 +303,7 @@ class RubinTVMirror(Mirror):
         queued = make_queued_exposure(state, self._camera)
         day_obs = StoredMetadata(queued.info).day_obs or exposure_id_to_day_obs(key.exposure_id)
         self._report.record_night(day_obs)
+        await self._load_night(day_obs)
         try:
             self._rubintv.put(queued, day_obs=day_obs)
         except (ValueError, TypeError, AttributeError, KeyError) as error:

@@ -31,7 +31,7 @@ from tests.support.publish.role import (
 )
 from tests.support.publish.role import job_queue as job_queue
 from tests.support.publish.role import valkey as valkey
-from tests.support.records import make_result
+from tests.support.records import make_result, make_summary
 from tests.support.s3 import S3Server
 from tests.support.users import add_users, remove_users, url_for_role
 from tests.support.waiting import TIMEOUT_S, wait_until
@@ -81,6 +81,21 @@ def test_an_exposure_is_in_the_table_before_it_is_processed(valkey, job_queue, r
             await stage.place.wait_for(lambda: "7" in stage.table())
             assert stage.table()["7"]["State"] == "processing"
             assert stage.table()["7"]["Exposure time"] == 30.0
+
+    asyncio.run(scenario())
+
+
+def test_a_change_in_an_older_night_keeps_the_other_rows_of_its_table(valkey, job_queue, results, products, tmp_path):
+    for seq_num in (1, 2, 3):
+        store_summary(results, products, seq_num)
+    results.put_summary(make_summary(1, day_obs=DAY + 1))
+
+    async def scenario():
+        async with running(valkey.url, str(tmp_path / "bucket"), results, products, n_nights=1) as rig:
+            publish_event(job_queue, 2)
+            await rig.place.wait_for(lambda: "2" in rig.table())
+            assert rig.rubintv.nights[DAY].n_exposures == 3
+            await rig.place.wait_for(lambda: set(rig.table()) == {"1", "2", "3"})
 
     asyncio.run(scenario())
 
