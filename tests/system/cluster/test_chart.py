@@ -38,6 +38,7 @@ from rapid.outside.telemetry.models import TelemetryConfig
 from rapid.system.adapters.registry import list_duties
 from rapid.system.cluster.elastic import ScalingPolicy
 from rapid.system.elastic import read_policies
+from rapid.system.role_settings import get_settings_class
 from rapid.system.settings import RoleSettings, make_settings
 from tests.cluster.chart import (
     CHART,
@@ -256,7 +257,7 @@ def read_settings(monkeypatch):
                 variables[entry["name"]] = secrets[reference["name"]][reference["key"]]
             elif "value" in entry and not entry["value"].startswith(("/run/", "/site/")):  # these are in the pod
                 variables[entry["name"]] = entry["value"]
-        assert unknown_variables(RoleSettings, environment=variables) == []
+        assert unknown_variables(get_settings_class(), environment=variables) == []
         with monkeypatch.context() as patch:
             for name, value in variables.items():
                 patch.setenv(name, value)

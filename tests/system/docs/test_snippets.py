@@ -24,7 +24,7 @@ from rapid.display.settings import DisplaySettings
 from rapid.errors import RapidError
 from rapid.ingest.files import load_rules
 from rapid.rubin.rubintv.channels import load_catalogue
-from rapid.system.settings import RoleSettings
+from rapid.system.role_settings import get_settings_class
 from replay.checking.tolerances import load_tolerances
 from replay.playing.fault_files import load_faults
 from replay.simulated.plan import load_plan
@@ -70,7 +70,7 @@ READERS: dict[str, Callable[[Path], Any]] = {
     "headers of a camera": lambda path: HeaderKeys.model_validate(parse_yaml(path.read_text())["headers"]),
     "a camera": lambda path: load_camera(str(path)),
     "settings of the display": lambda path: load_settings(DisplaySettings, REQUIRED_SETTINGS, file=path),
-    "settings": lambda path: load_settings(RoleSettings, file=path),
+    "settings": lambda path: load_settings(get_settings_class(), file=path),
     "requirements": load_requirements,
     "RubinTV's channels": _read_part_of_channels,
     "rules for other files": load_rules,

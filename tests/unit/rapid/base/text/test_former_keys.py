@@ -10,13 +10,13 @@ from rapid.config import load_settings
 from rapid.definitions.metrics import MetricTable
 from rapid.errors import ConfigurationError
 from rapid.system.elastic import read_policies
-from rapid.system.role_settings import RoleSettings
+from rapid.system.role_settings import RoleSettings, get_settings_class
 from replay.playing.fault_files import load_faults
 from replay.recording.input_models import NightInputs
 from replay.recording.models import NightSystem
 
 READERS = {
-    "settings": lambda file: load_settings(RoleSettings, file=file),
+    "settings": lambda file: load_settings(get_settings_class(), file=file),
     "alerts": load_alerts,
     "requirements": read_requirements,
     "metrics": lambda file: read_model(file, MetricTable, kind="metrics"),

@@ -108,7 +108,7 @@ def test_the_readout_mode_names_only_what_differs_from_the_default():
     usual = make_stored_metadata({"XBINNING": 1, "GAIN": 100, "OFFSET": 50}, readout=default)
     binned = make_stored_metadata({"XBINNING": 2, "GAIN": 200, "OFFSET": 50}, readout=default)
     assert (usual.readout_mode, usual.pixel_scale_arcsec) == ("", None)
-    assert "readout_mode" not in usual.info
+    assert "readout_mode" not in usual.stored
     assert binned.readout_mode == "bin2x2,gain200"
     assert binned.pixel_scale_arcsec == 2 * load_camera(str(PACKAGED / "example" / "SmallCam.yaml")).pixel_scale_arcsec
 

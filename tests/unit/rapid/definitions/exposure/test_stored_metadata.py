@@ -52,10 +52,13 @@ INFO = ExposureInfo(
     telescope="Newton",
     n_stacked=20,
     optics={"focal_length_mm": 800.0},
+    temperature_key="FOCTEMP",
+    assumption="a guess",
+    requirements={"max_fwhm_arcsec": 1.2},
 )
 
 
-@pytest.mark.parametrize("name", NAMES)
+@pytest.mark.parametrize("name", [name for name in NAMES if name in ExposureInfo.model_fields])
 def test_a_value_reads_back_as_it_was_stored(name):
     metadata = StoredMetadata(INFO.model_dump(mode="json"))
     assert getattr(metadata, name) == getattr(INFO, name) is not None
@@ -64,7 +67,10 @@ def test_a_value_reads_back_as_it_was_stored(name):
 @pytest.mark.parametrize("value", [None, True, float("nan"), [1], [{"a": 1}]])
 def test_a_damaged_value_reads_as_none(value):
     metadata = StoredMetadata(dict.fromkeys(NAMES, value))
-    assert {getattr(metadata, name) for name in NAMES} == {None}
+    values = {name: getattr(metadata, name) for name in NAMES}
+    assert values.pop("is_airmass_from_clock") is (value is True)
+    assert (values.pop("requirements"), values.pop("excluded_amps")) == ({}, {})
+    assert set(values.values()) == {None}
 
 
 def test_a_summary_of_another_release_is_written_as_it_was_read():
