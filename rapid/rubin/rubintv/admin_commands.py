@@ -69,6 +69,8 @@ class RubinTVCommands:
         self._restart_requested = asyncio.Event()
         self._event_received = asyncio.Event()
         self._owner: str | None = None
+        # Otherwise the readback of a change could overwrite that of its command, which has the page's own spelling.
+        self._readback_lock = asyncio.Lock()
 
     async def run(self) -> None:
         """Serve the page until cancelled; return when it orders a restart of the head."""
@@ -147,12 +149,13 @@ class RubinTVCommands:
             await self._write_readback(key, format_rejection(rejection_reason))
         elif value is not None:
             log.info("command of RubinTV", key=key, value=value)
-            readback = await self._execute(key, value.strip(), may_predate_election=may_predate_election)
-            try:
-                await self._write_readback(key, readback)
-            finally:
-                if readback == HEAD_IS_RESET:  # This comes last, because the restart cancels this task.
-                    self._restart_requested.set()
+            async with self._readback_lock:
+                readback = await self._execute(key, value.strip(), may_predate_election=may_predate_election)
+                try:
+                    await self._write_readback(key, readback)
+                finally:
+                    if readback == HEAD_IS_RESET:  # This comes last, because the restart cancels this task.
+                        self._restart_requested.set()
 
     async def _execute(self, key: str, value: str, *, may_predate_election: bool) -> str:
         """Execute a command and return its readback."""
@@ -191,6 +194,10 @@ class RubinTVCommands:
         """Write all readbacks, after an election and after a restart of the server."""
         document = await self._store.read()
         for key, control in CONTROLS.items():
+            await self._renew_readback(key, control, document)
+
+    async def _renew_readback(self, key: str, control: RubinTVControl, document: ControlDocument) -> None:
+        async with self._readback_lock:
             await self._write_readback(key, await self._make_readback(key, control, document))
 
     async def _make_readback(self, key: str, control: RubinTVControl, document: ControlDocument) -> str:
@@ -232,7 +239,7 @@ class RubinTVCommands:
                     continue
                 for key, control in CONTROLS.items():
                     if _get_value(document, control.path) != _get_value(previous, control.path):
-                        await self._write_readback(key, await self._make_readback(key, control, document))
+                        await self._renew_readback(key, control, document)
                 previous = document
 
 
