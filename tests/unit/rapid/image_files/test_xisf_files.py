@@ -53,7 +53,7 @@ def test_the_compressed_files_of_another_program_are_read(tmp_path, codec, shuff
 
 def test_a_large_block_of_lz4_is_not_expanded_in_memory(monkeypatch):
     for module in ("xisf_blocks", "scratch_files"):
-        monkeypatch.setattr(f"rapid.definitions.exposure.{module}.MAX_HELD_BYTES", 0)
+        monkeypatch.setattr(f"rapid.image_files.{module}.MAX_HELD_BYTES", 0)
     pixels = np.tile(PIXELS, (200, 200))
     packed = lz4.block.compress(pixels.tobytes(), store_size=False)
     content = make_xisf(packed, geometry="6000:4000:1", compression=f"lz4:{pixels.nbytes}")
@@ -75,7 +75,7 @@ def test_a_large_block_of_lz4_is_not_expanded_in_memory(monkeypatch):
 )
 def test_a_large_damaged_block_of_lz4_is_refused(monkeypatch, packed):
     for module in ("xisf_blocks", "scratch_files"):
-        monkeypatch.setattr(f"rapid.definitions.exposure.{module}.MAX_HELD_BYTES", 0)
+        monkeypatch.setattr(f"rapid.image_files.{module}.MAX_HELD_BYTES", 0)
     with pytest.raises(CorruptRawError, match="damaged XISF file"):
         convert(make_xisf(packed, compression=f"lz4:{len(DATA)}"))
 
