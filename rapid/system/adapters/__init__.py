@@ -8,6 +8,7 @@ import its libraries only within these methods.
 from rapid.config import SettingsGroup
 from rapid.system.adapters.adapter import Adapter, CommandOption
 from rapid.system.adapters.contexts import LeadingHead, NightSender, PublishContext, Recorder, RoleContext
+from rapid.system.adapters.loading import load_adapter
 
 __all__ = [
     "Adapter",
@@ -18,4 +19,5 @@ __all__ = [
     "Recorder",
     "RoleContext",
     "SettingsGroup",
+    "load_adapter",
 ]

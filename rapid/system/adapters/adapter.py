@@ -58,29 +58,29 @@ class Adapter:
         The settings of the system, such as ``settings.data`` and ``settings.products``.
     config
         Its own settings, as an instance of its `Config`.
+    Config
+        Its settings. A field ``logbook_url`` is a key of the settings file, and ``RAPID_LOGBOOK_URL`` in the environment.
+    duty
+        The name in the setting ``duties`` that lets it work in shadow mode. Without one, it never does.
+    runs_in_shadow
+        Whether it works in shadow mode without its duty, because it changes no other system. It then has no destinations.
+    reads_all_plots
+        Whether its destinations need the plots and the movie that are otherwise made only when somebody asks.
+    options
+        Options that it adds to commands.
+    role
+        A command of its package that ``rapid up`` runs as a further role.
+    mirror_names
+        The names of what `make_mirrors` returns, for ``rapid sinks``.
     """
 
     Config: ClassVar[type[SettingsGroup]] = SettingsGroup
-    """Its settings. A field ``logbook_url`` is a key of the settings file, and ``RAPID_LOGBOOK_URL`` in the environment."""
-
     duty: ClassVar[str] = ""
-    """The name in the setting ``duties`` that lets it work in shadow mode. Without one, it never does."""
-
     runs_in_shadow: ClassVar[bool] = False
-    """Whether it works in shadow mode without its duty, because it changes no other system. It then has no destinations."""
-
     reads_all_plots: ClassVar[bool] = False
-    """Whether its destinations need the plots and the movie that are otherwise made only when somebody asks."""
-
     options: ClassVar[Sequence[CommandOption]] = ()
-    """Options that it adds to commands."""
-
     role: ClassVar[str] = ""
-    """A command of its package that ``rapid up`` runs as a further role."""
-
     mirror_names: ClassVar[Sequence[str]] = ()
-    """The names of what `make_mirrors` returns, for ``rapid sinks``."""
-
     config: Any
 
     def __init__(self, settings: "RoleSettings", **changes: Any) -> None:

@@ -36,6 +36,7 @@ from rapid.outside.kafka.models import parse_kafka
 from rapid.outside.kafka.subscription import Subscription
 from rapid.outside.telemetry.models import TelemetryConfig
 from rapid.system.adapters.registry import list_duties
+from rapid.system.adapters.selection import select_adapters
 from rapid.system.cluster.elastic import ScalingPolicy
 from rapid.system.elastic import read_policies
 from rapid.system.role_settings import get_settings_class
@@ -399,12 +400,13 @@ def test_one_value_puts_the_summit_into_shadow_mode(read_settings):
     objects = render_chart(*SUMMIT, "--set=shadow=true,neighbours.aliasNamespace=rapid-analysis")
     assert find(objects, "StatefulSet", "rapid-worker-science")[0]["spec"]["replicas"] == 27
     publish = read_settings(objects, "rapid-publish")
-    assert not any((publish.publish_aos, publish.publish_consdb, publish.publish_rubintv, publish.publish_sasquatch))
+    assert [name for name, adapter in select_adapters(publish).items() if not adapter.runs_in_shadow] == []
     assert [service["metadata"].get("namespace") for service in find(objects, "Service", "redis-service")] == [None]
     for name, pod in list_pods(objects):
         shares = {volume["name"] for volume in pod["volumes"] if "nfs" in volume} - {"calibs"}
         assert all(mount["readOnly"] for mount in pod["containers"][0]["volumeMounts"] if mount["name"] in shares), name
-    assert read_settings(render_chart(*SUMMIT, "--set=shadow=true,duties={consdb}"), "rapid-publish").publish_consdb
+    with_duty = read_settings(render_chart(*SUMMIT, "--set=shadow=true,duties={consdb}"), "rapid-publish")
+    assert "consdb" in select_adapters(with_duty)
 
 
 def list_priorities(objects) -> dict[str, tuple[int, str]]:

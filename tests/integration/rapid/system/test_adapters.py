@@ -9,6 +9,7 @@ import sys
 from contextlib import closing, contextmanager
 from pathlib import Path
 
+import httpx
 import pytest
 
 from rapid.coordination.publishing.store import get_status
@@ -20,7 +21,7 @@ from tests.support.simple_verdicts import judge_metrics
 from tests.support.valkey import serve_valkey
 from tests.support.waiting import TIMEOUT_S, wait_until
 
-EXAMPLE = re.search(r"```python\n(.*?)```", (ROOT / "docs/howto/adapters.md").read_text(), re.DOTALL)[1]
+EXAMPLE = "\n".join(re.findall(r"```python\n(.*?)```", (ROOT / "docs/howto/adapters.md").read_text(), re.DOTALL))
 RAPID = (sys.executable, "-P", "-c", "from rapid.cli import main; main()")
 
 OTHERS = """
@@ -130,6 +131,22 @@ def test_a_package_adds_commands_and_one_that_is_broken_fails_alone(tmp_path):
     )
     assert re.search(r"greet +Greet somebody", run(environment, "--help-all").stdout)
     assert "cannot import nowhere:run" in run(environment, "sinks", "broken").stderr
+
+
+def test_the_command_and_the_route_of_the_manual(tmp_path):
+    entries = "[rapid.commands]\ngrades = grade_files:list_grades\n[rapid.routes]\ngrades = grade_files:make_routes\n"
+    environment = install(tmp_path, f"{entries}broken = others:greet_nobody\n")
+    (tmp_path / "grades").mkdir()
+    (tmp_path / "grades" / "1.txt").touch()
+    assert run(environment, "grades").stdout == f"{tmp_path / 'grades' / '1.txt'}\n"
+    with serve_valkey(tmp_path / "valkey") as valkey:
+        words = "display", "--camera", "LSSTCam", "--data", str(tmp_path), "--redis", valkey.url, "--port", "0"
+        with subprocess.Popen([*RAPID, *words], env=environment, stdout=subprocess.PIPE, text=True) as display:
+            try:
+                url = display.stdout.readline().strip()
+                assert httpx.get(f"{url}api/grades/nights", timeout=TIMEOUT_S, trust_env=False).json() == 0
+            finally:
+                display.terminate()
 
 
 @pytest.mark.slow("It plays the small demo with roles that start cold.")
