@@ -11,8 +11,10 @@ class ExpressionError(ValueError):
 
 
 def parse_syntax_tree(text: str, *, hint: str) -> ast.expr:
-    """Return the syntax tree of one line. Raise `ExpressionError`, which ends with a hint at the syntax, if it has none."""
+    """Return the syntax tree of one line. Raise `ExpressionError`, with a hint at the syntax, if it has none."""
     try:
         return ast.parse(text, mode="eval").body
     except SyntaxError as error:
-        raise ExpressionError(f"cannot be read: {hint}", error.offset or len(text) + 1) from None
+        column = error.offset or len(text) + 1
+        reason = "it ends too soon" if column > len(text) else f"cannot be read: {hint}"
+        raise ExpressionError(reason, column) from None

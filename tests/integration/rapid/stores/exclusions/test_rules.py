@@ -75,7 +75,7 @@ def test_a_rule_on_amps_is_met_by_one_amp_as_a_whole():
     [
         ("", "is empty"),
         ("level", "expected a comparison"),
-        ("level >", "cannot be read: write comparisons such as"),
+        ("level >", "ends too soon (column 8)"),
         ("level = 5", "to compare write == (column 7)"),
         ("level > 5 extra", "and, or and not (column 11)"),
         ("(level > 5", "(column 1)"),
