@@ -104,7 +104,7 @@ def main() -> None:
     sys.stderr = cast(TextIO, RedactedOutput(sys.stderr))
     keep_astropy_offline()
     try:
-        with as_short_command() if _is_short(sys.argv[1:]) else contextlib.nullcontext():
+        with _speed_up(sys.argv[1:]):
             _run_command()
     except SystemExit as end:
         if not isinstance(end.code, str):
@@ -112,8 +112,9 @@ def main() -> None:
         raise
 
 
-def _is_short(arguments: list[str]) -> bool:
-    return not SHORT_COMMANDS.isdisjoint(list_command_words(move_option_first(arguments))[:1])
+def _speed_up(arguments: list[str]) -> contextlib.AbstractContextManager[None]:
+    name = next(iter(list_command_words(move_option_first(arguments))), "")
+    return as_short_command(will_log=name != "status") if name in SHORT_COMMANDS else contextlib.nullcontext()
 
 
 def _run_command() -> None:

@@ -37,17 +37,17 @@ def hide_modules(*names: str) -> Iterator[None]:
             del sys.modules[name]
 
 
-def begin_startup() -> None:
+def begin_startup(*, will_log: bool = True) -> None:
     """Skip unnecessary work that would take a quarter of the startup time.
 
     Startup creates hundreds of thousands of long-lived objects, so garbage collection is disabled. structlog is also
     kept from importing rich, which takes longer than structlog itself; `rapid.system.logs` imports it for tracebacks.
-    Numerical libraries start no threads, unless the user has asked for some.
+    Numerical libraries start no threads, unless the user has asked for some. Without ``will_log``, structlog is not imported.
     """
     gc.disable()
     if "numpy" not in sys.modules:
         os.environ.update(drop_keys(SINGLE_THREAD_ENV, os.environ))
-    if not {"structlog", "rich"} & set(sys.modules):
+    if will_log and not {"structlog", "rich"} & set(sys.modules):
         with hide_modules("rich"):
             importlib.import_module("structlog")
 
@@ -59,13 +59,13 @@ def end_startup() -> None:
 
 
 @contextlib.contextmanager
-def with_startup() -> Iterator[None]:
+def with_startup(*, will_log: bool = True) -> Iterator[None]:
     """Decorate a command that calls `end_startup` when it is ready, but may fail or return before that.
 
     A command uses few of the models that it imports, so their validators are built only when needed (`rapid.documents`).
     It must not serve HTTP, because FastAPI warns about such models.
     """
-    begin_startup()
+    begin_startup(will_log=will_log)
     os.environ[DEFER_BUILD_VARIABLE] = "1"
     try:
         yield
@@ -86,7 +86,7 @@ def with_rare_collections() -> Iterator[None]:
 
 
 @contextlib.contextmanager
-def as_short_command() -> Iterator[None]:
+def as_short_command(*, will_log: bool = True) -> Iterator[None]:
     """Run a command that spends most of its time starting, and is never told that it is ready.
 
     Garbage is still collected, because such a command may also watch a night, or process a folder. But the objects that
@@ -100,7 +100,7 @@ def as_short_command() -> Iterator[None]:
             n_modules = len(sys.modules)
             gc.freeze()
 
-    with with_startup(), with_rare_collections():
+    with with_startup(will_log=will_log), with_rare_collections():
         gc.callbacks.append(spare_new_modules)
         gc.enable()
         try:
