@@ -146,13 +146,13 @@ class RubinTVCommands:
             return
         value, rejection_reason = await self._connection.run(_pop_command(key))
         if rejection_reason:
-            await self._write_readback(key, format_rejection(rejection_reason))
+            await self._answer(key, format_rejection(rejection_reason))
         elif value is not None:
             log.info("command of RubinTV", key=key, value=value)
             async with self._readback_lock:
                 readback = await self._execute(key, value.strip(), may_predate_election=may_predate_election)
                 try:
-                    await self._write_readback(key, readback)
+                    await self._answer(key, readback)
                 finally:
                     if readback == HEAD_IS_RESET:  # This comes last, because the restart cancels this task.
                         self._restart_requested.set()
@@ -188,7 +188,11 @@ class RubinTVCommands:
 
     async def _write_readback(self, key: str, value: str) -> None:
         if await self._is_owner():
-            await self._connection.run(_set_key(f"{key}{READBACK}", value))
+            await self._answer(key, value)
+
+    async def _answer(self, key: str, value: str) -> None:
+        """Write the readback of a command that this head has taken, even if another camera has since become the owner."""
+        await self._connection.run(_set_key(f"{key}{READBACK}", value))
 
     async def _write_all_readbacks(self) -> None:
         """Write all readbacks, after an election and after a restart of the server."""

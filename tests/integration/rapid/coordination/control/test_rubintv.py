@@ -311,6 +311,9 @@ async def test_of_two_cameras_only_one_obeys_even_while_its_head_is_down(valkey,
         async with serving(other, page):  # Alone, it obeys.
             before = (await other_store.read()).state
             async with serving(RubinTVCommands(job_queue, valkey.url, store), page):
+                async with asyncio.timeout(TIMEOUT_S):  # The other camera may have answered both first commands.
+                    while await job_queue.connection.run(find_owner()) != "LSSTCam":
+                        pass
                 for mode, readback in [("MURDEROUS", "MURDEROUS"), ("WAITING", "WAITING")] * 5:
                     await page.choose("WORKER_PROCESSING_MODE", mode, readback)
             assert ((await store.read()).version, (await other_store.read()).state) == (10, before)
