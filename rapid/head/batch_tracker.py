@@ -161,10 +161,16 @@ class BatchTracker:
         state = await self.job_queue.state(key)
         if state is None or not state.finished or key.job_kind is JobKind.AFTERBURNER:
             return False
-        stored = await self.load_stored(key)
-        is_summarised = state.version > 0 and not (state.changed or state.gathering)
-        n_summarised = stored.summary.n_finished if stored.summary else 0
-        return not state.finished <= stored.results.keys() or (is_summarised and n_summarised < len(state.finished))
+        # This runs every few seconds, and decoding the results of a focal plane would hold up the next exposure.
+        by_pipeline = await asyncio.to_thread(
+            self.results.finished_detectors, self.camera.name, key.exposure_id, run=key.run
+        )
+        if not state.finished <= by_pipeline.get(key.pipeline, frozenset()):
+            return True
+        if state.version == 0 or state.changed or state.gathering:
+            return False
+        summary = await self.summary(key)
+        return summary is None or summary.n_finished < len(state.finished)
 
     async def redo(self, key: BatchKey, raws: Mapping[int, str]) -> int | RedoSkipped:
         """Requeue detectors whose jobs have ended, at low priority; return their number, or why none was queued."""
