@@ -29,6 +29,7 @@ from replay.cli import replay_app
 from tests.compatibility.archives import COMMITS, unpack
 from tests.compatibility.read_folder import (
     DAY_OBS,
+    SKY,
     find_lost,
     open_copy,
     read_commands,
@@ -51,10 +52,15 @@ CHANGED_BY_HINDSIGHT = {
         f" rapid night report {DAY_OBS} --json corrected 0 checks 3 value",
     ],
     "ca0dc442": [f" /api/nights/{DAY_OBS} exposures 2 headline actions"],
+    "3799aab7": [
+        f" {row} {part} actions"
+        for row in (f"/api/exposures/{SKY} row", *(f"/api/nights/{DAY_OBS} exposures {index}" for index in (1, 2)))
+        for part in ("current", "headline")
+    ],
 }
 """The night's first exposure of the sky had nothing to be compared with at the time. The table and the overrides now compare it.
 
-With hindsight, a loss of a tenth of the effective time also gets no action.
+With hindsight, a loss of a tenth of the effective time also gets no action, and neither does twilight on a Good exposure.
 """
 
 CURRENT_COMMITS = {"3799aab7"}
