@@ -38,7 +38,7 @@ class Mirror(ABC):
     Attributes
     ----------
     ready
-        An event to set once it has read the stored nights. The role waits for those of its own package.
+        An event to set once it has read the stored nights. The role waits for it unless its adapter is guarded.
     """
 
     name: str

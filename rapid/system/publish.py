@@ -6,7 +6,6 @@ from contextlib import suppress
 from functools import partial
 from typing import Any
 
-from rapid.base.runtime.plugins import ADAPTERS, is_packaged
 from rapid.base.runtime.tasks import background_tasks
 from rapid.definitions.duties import Duty
 from rapid.errors import ConfigurationError
@@ -36,8 +35,8 @@ def _make_destinations(
     """Yield the destinations of the adapters, and those that are registered by themselves."""
     for name, adapter in on_duty.items():
         for destination in collect(name, partial(adapter.make_destinations, context)):
-            is_trusted = is_packaged(ADAPTERS, name)
-            yield destination if is_trusted else PluginDestination(getattr(destination, "name", name), destination)
+            title = getattr(destination, "name", name)
+            yield PluginDestination(title, destination) if adapter.is_guarded else destination
     for name in list_plugin_destinations(settings):
         with suppress(ConfigurationError):  # It is among the findings, and the other destinations go on.
             yield parts.make_plugin(name)
@@ -107,7 +106,7 @@ async def _run_publisher(
     sinks: list[RowSink] = []
     for name, adapter in on_duty.items():
         mirrors = collect(name, partial(adapter.make_mirrors, context))
-        sinks += mirrors if is_packaged(ADAPTERS, name) else [GuardedMirror(name, mirror) for mirror in mirrors]
+        sinks += [GuardedMirror(name, mirror) for mirror in mirrors] if adapter.is_guarded else mirrors
     sinks += deliveries
     alert_senders = make_alert_senders(settings, results, camera=camera.name, may_send=leadership.is_held)
     sinks += alert_senders if settings.has_duty(Duty.ALERTS) else []

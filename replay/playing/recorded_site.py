@@ -12,7 +12,7 @@ from typing import Any
 
 import yaml
 
-from rapid.base.runtime.mappings import drop_keys
+from rapid.base.runtime.mappings import drop_keys, select_keys
 from rapid.base.runtime.plugins import PAYLOADS, list_entry_points
 from rapid.base.runtime.settings_file import find_settings_file
 from rapid.base.text.site_files import read_yaml
@@ -21,9 +21,10 @@ from rapid.errors import ConfigurationError, RapidError
 from rapid.redaction import redact_document
 from rapid.stores.results.models import CalibRecord
 from rapid.stores.results.store import ResultsStore, open_results_in
+from rapid.system.adapters.registry import list_recorded_files
 from rapid.system.settings import make_settings
 from replay.recording.file_finder import FileFinder
-from replay.recording.input_models import TELEMETRY_FOLDER, NightInputs
+from replay.recording.input_models import FILE_SETTINGS, TELEMETRY_FOLDER, NightInputs
 from replay.recording.learned_rows import write_rows
 from replay.recording.models import Recording
 from replay.recording.settings_of_night import use_night_pipelines
@@ -46,7 +47,8 @@ def restore_site(
                 register_calib(results, calib)
 
     recorded: dict[str, Any] = dict(inputs.values.items())
-    recorded |= {name: str(folder / path) for name, path in inputs.paths.items() if name != "metrics_path"}
+    paths = select_keys(inputs.paths, {*FILE_SETTINGS, *list_recorded_files()})  # A recording may set nothing else.
+    recorded |= {name: str(folder / path) for name, path in paths.items()}
     if inputs.telemetry is not None:
         recorded["telemetry"] = serve_folder(folder / TELEMETRY_FOLDER, inputs.telemetry)
     chosen_by_user = make_settings(inherit_from_running_system=False, uses_camera=False).model_fields_set

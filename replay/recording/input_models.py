@@ -13,10 +13,8 @@ from rapid.stores.results.models import CalibRecord
 FOLDER_PLACEHOLDER = "{replay}"
 """What stands for the replay's folder in the paths of recorded pipelines."""
 
-FileSetting = Literal[
-    "requirements", "thresholds", "alerts", "seeing_monitor", "templates", "metrics_path", "publish_channels"
-]
-"""The settings that name a file or a folder on which results depend."""
+FILE_SETTINGS = ("requirements", "thresholds", "alerts", "seeing_monitor", "templates")
+"""The settings that name a file or a folder on which results depend. Adapters may have further ones."""
 
 ValueSetting = Literal["max_fwhm_arcsec", "tolerances", "build_calibs", "wavefront_pairs"]
 """The other settings on which results depend. None is a path, an address or a secret."""
@@ -78,7 +76,7 @@ class NightInputs(FrozenModel):
     """The state of the recorded site."""
 
     values: Annotated[dict[ValueSetting, Any], AfterValidator(rename_former_settings)] = Field(default_factory=dict)
-    paths: dict[FileSetting, RelativePath] = Field(default_factory=dict, description="Paths in the replay's folder.")
+    paths: dict[str, RelativePath] = Field(default_factory=dict, description="Paths in the replay's folder.")
     pipelines: str = Field(default="", description="The site's own pipelines and rules, as YAML.")
     files: list[InputFile] = Field(default_factory=list)
     raws: dict[int, dict[str, RecordedFile]] = Field(default_factory=dict, description="By exposure and detector name.")

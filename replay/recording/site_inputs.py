@@ -33,12 +33,12 @@ from rapid.stores.products.store import open_products
 from rapid.stores.results.models import CalibRecord, ExposureSummary
 from rapid.stores.results.scheduled_analyses import ScheduledAnalysisStore
 from rapid.stores.results.store import ResultsStore
+from rapid.system.adapters.registry import list_recorded_files
 from rapid.system.settings import RoleSettings
 from replay.recording.arrivals import RecordedRaw
 from replay.recording.input_models import (
     FOLDER_PLACEHOLDER,
     TELEMETRY_FOLDER,
-    FileSetting,
     InputFile,
     NightInputs,
     RecordedFile,
@@ -209,9 +209,9 @@ class SiteInputs:
         self._files.append(self._describe(name, text.encode, origin))
         return name
 
-    def _add_setting_files(self) -> dict[FileSetting, str]:
+    def _add_setting_files(self) -> dict[str, str]:
         settings = self._settings
-        paths: dict[FileSetting, str] = {}
+        paths: dict[str, str] = {}
         if settings.requirements:
             origin = str(Path(settings.requirements).absolute())
             paths["requirements"] = self._add_document(
@@ -219,8 +219,9 @@ class SiteInputs:
             )
         if settings.thresholds:
             paths["thresholds"] = self._add_document("site/thresholds.yaml", read_yaml(settings.thresholds))
-        if channels := settings.adapter_settings.get("publish_channels"):
-            paths["publish_channels"] = self._add_document("site/rubintv.yaml", read_yaml(channels))
+        for name in list_recorded_files():
+            if file := settings.adapter_settings.get(name):
+                paths[name] = self._add_document(f"site/adapters/{name}.yaml", read_yaml(file))
         if settings.alerts:
             rules = (read_yaml(settings.alerts, is_secret=True) or {}).get("alerts")
             paths["alerts"] = self._add_document("site/alerts.yaml", {"alerts": rules})

@@ -42,6 +42,7 @@ class ActiveOpticsAdapter(Adapter):
     """Writes the tables of Zernikes, and sees to it that each request of MTAOS gets an answer in time."""
 
     Config, duty = ActiveOpticsSettings, Duty.ACTIVE_OPTICS
+    is_guarded = False
     config: ActiveOpticsSettings
 
     _destination: "ActiveOpticsDestination | None" = None

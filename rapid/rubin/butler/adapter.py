@@ -31,6 +31,7 @@ class ButlerOutputAdapter(Adapter):
     """Writes results, products and calibs to a repository."""
 
     Config, duty, reads_all_plots = ButlerOutputSettings, BUTLER_DUTY, True
+    is_guarded = False
     options = (CommandOption("publish", "--butler", "REPOSITORY", "publish_butler", "Butler repository for results"),)
     config: ButlerOutputSettings
 

@@ -31,6 +31,7 @@ class ConsDBAdapter(Adapter):
     """Writes the rows of the quick-look tables, and reads past nights."""
 
     Config, duty = ConsDBSettings, "consdb"
+    is_guarded = False
     options = (
         CommandOption("up", "--consdb", "URL", "publish_consdb", "Send rows to this ConsDB server"),
         CommandOption("publish", "--consdb", "URL", "publish_consdb", "ConsDB's REST server, also for --night"),

@@ -2,16 +2,12 @@
 
 from collections.abc import Iterable, Mapping
 from pathlib import Path
-from typing import TYPE_CHECKING
 
 from pydantic import Field
 
 from rapid.config import CommaSeparated
 from rapid.rubin.shared_settings import BUTLER_DUTY, RepositoryOptions
 from rapid.system.adapters import Adapter, CommandOption
-
-if TYPE_CHECKING:
-    pass
 
 
 class IngestSettings(RepositoryOptions):
@@ -104,7 +100,7 @@ class IngestAdapter(Adapter):
 
     def describe(self) -> Mapping[str, str]:
         """Return the repository."""
-        return {"butler": self.root}
+        return {"butler": self.root if "://" in self.root else str(Path(self.root).absolute())}
 
     def list_folders(self) -> Iterable[str]:
         """Return the repository."""

@@ -28,6 +28,7 @@ class PointingAdapter(Adapter):
     """Writes the offsets of each exposure to the file of its night."""
 
     Config, duty = PointingSettings, RUBINTV_DUTY
+    is_guarded = False
     config: PointingSettings
 
     _recorder: Recorder | None = None

@@ -49,6 +49,8 @@ class RubinTVAdapter(Adapter):
     """Keeps RubinTV's tables, images and reports of the recent nights, and its cluster status."""
 
     Config, duty, reads_all_plots = RubinTVSettings, RUBINTV_DUTY, True
+    is_guarded = False
+    recorded_files = ("publish_channels",)
     mirror_names = ("rubintv", "rubintv_copy")
     options = (
         CommandOption(

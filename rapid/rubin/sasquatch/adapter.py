@@ -29,6 +29,7 @@ class SasquatchAdapter(Adapter):
     """Sends the metrics of all results to Sasquatch."""
 
     Config, duty = SasquatchSettings, Duty.METRICS
+    is_guarded = False
     config: SasquatchSettings
 
     @property

@@ -1,13 +1,8 @@
 """The adapter with the settings of the step ``visit_pipeline``."""
 
-from typing import TYPE_CHECKING
-
 from pydantic import Field
 
 from rapid.system.adapters import Adapter, SettingsGroup
-
-if TYPE_CHECKING:
-    pass
 
 
 class VisitPipelineSettings(SettingsGroup):

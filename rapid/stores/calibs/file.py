@@ -20,7 +20,7 @@ import mmap
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from datetime import datetime
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 import numpy as np
 from numpy.typing import NDArray
@@ -31,9 +31,6 @@ from rapid.image_files import fits_cards
 from rapid.image_files.fits_header import FitsStructure, Hdu
 from rapid.stores.results.headers import add_provenance
 from rapid.stores.results.models import Provenance
-
-if TYPE_CHECKING:
-    pass
 
 Table = Mapping[str, Mapping[str, float]]
 

@@ -66,6 +66,12 @@ class Adapter:
         Whether it works in shadow mode without its duty, because it changes no other system. It then has no destinations.
     reads_all_plots
         Whether its destinations need the plots and the movie that are otherwise made only when somebody asks.
+    is_guarded
+        Whether each call of its destinations has a time limit, and the faults of its mirrors are caught. Turn it off only
+        if all its calls have timeouts of their own. The publish role is then not ready before its mirrors are, and ends
+        if one of them fails.
+    recorded_files
+        The names of its settings that name a YAML file. A recording keeps these files without their secrets, for the replay.
     options
         Options that it adds to commands.
     role
@@ -78,6 +84,8 @@ class Adapter:
     duty: ClassVar[str] = ""
     runs_in_shadow: ClassVar[bool] = False
     reads_all_plots: ClassVar[bool] = False
+    is_guarded: ClassVar[bool] = True
+    recorded_files: ClassVar[Sequence[str]] = ()
     options: ClassVar[Sequence[CommandOption]] = ()
     role: ClassVar[str] = ""
     mirror_names: ClassVar[Sequence[str]] = ()

@@ -1,4 +1,4 @@
-"""Run the mirror of another package such that its faults neither end the publish role nor keep it from being ready."""
+"""Run the mirror of an adapter such that its faults neither end the publish role nor keep it from being ready."""
 
 import asyncio
 from contextlib import suppress

@@ -29,6 +29,7 @@ class InfluxAdapter(Adapter):
     """Sends the metrics of all results to InfluxDB."""
 
     Config, duty = InfluxSettings, Duty.METRICS
+    is_guarded = False
     config: InfluxSettings
 
     @property

@@ -85,3 +85,8 @@ def list_duties() -> list[str]:
     """Return the duties that a system in shadow mode can take over."""
     declared = (adapter.duty for adapter in load_adapter_classes().values())
     return list(dict.fromkeys(filter(None, (*map(str, Duty), *declared))))
+
+
+def list_recorded_files() -> list[str]:
+    """Return the names of the adapters' settings whose files a recording keeps."""
+    return [setting for adapter in load_adapter_classes().values() for setting in adapter.recorded_files]
