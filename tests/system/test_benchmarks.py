@@ -58,6 +58,7 @@ TINY_RUNS = {
     "plan": TinyRun("--workers 1 --exposures 2 --cadence 1 --detectors 3", n_roles=3),
     "preemption": TinyRun("--rounds 2"),
     "quicklook": TinyRun("--repeats 1 --stars 30 --without-stack", needs=PEERS),
+    "repeats": TinyRun("--sizes 2x2", is_forked=False),
     "requests": TinyRun("3"),
     "roles": TinyRun("--workers 1 --exposures 1 --cadence 1 --detectors 2"),
     "rows": TinyRun("--n 0 --changed 1 --max-ccds 1"),
