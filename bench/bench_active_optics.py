@@ -17,6 +17,7 @@ from pathlib import Path
 
 import numpy as np
 import psutil
+from astropy.table import QTable
 from lsst.daf.butler import Butler, DatasetRef, MissingCollectionError, MissingDatasetTypeError
 
 from bench.earlier_commit import list_versions
@@ -26,6 +27,9 @@ from tests.support.installation import Installation
 from tests.support.publish.aos_repository import CHAIN, AosRepository
 
 CORNER_DETECTORS = [191, 192, 195, 196, 199, 200, 203, 204]
+COMA_UM, ASTIGMATISM_UM = (0.3, -0.2), 0.4
+MAX_ERROR_UM = 0.15
+"""Allowed error of the amplitudes of coma and astigmatism, which do not depend on a corner's orientation."""
 POLL_S = 0.1
 TIMEOUT_S = 1800.0
 QUIET_S, MAX_QUIET_CPU_S = 3.0, 0.2
@@ -37,7 +41,9 @@ def simulate_raws(folder: Path, n_exposures: int, n_stars: int) -> dict[int, lis
     block = {"kind": "science", "n": n_exposures, "physical_filter": "r_57", "exposure_time_s": 300.0, "sky_e_s": 0.5}
     plan = {"camera": "LSSTCam", "day_obs": 20261120, "seed": 5, "detectors": CORNER_DETECTORS}
     simulator = NightSimulator(
-        make_plan(plan | {"stars_per_detector": n_stars, "blocks": [block | {"zernikes_um": (0.3, -0.2, 0.4)}]}),
+        make_plan(
+            plan | {"stars_per_detector": n_stars, "blocks": [block | {"zernikes_um": (*COMA_UM, ASTIGMATISM_UM)}]}
+        ),
         directory_sink(folder),
     )
     with contextlib.closing(simulator):
@@ -65,6 +71,19 @@ def wait_for_tables(butler: Butler, visit: int) -> list[DatasetRef]:
                 return refs
         threading.Event().wait(POLL_S)
     raise TimeoutError(f"visit {visit} has no four tables after {TIMEOUT_S:g} s")
+
+
+def require_true_wavefront(table: QTable, visit: int) -> None:
+    """Exit unless a corner's table has the simulated coma and astigmatism."""
+    average = table[table["label"] == "average"][0]
+    columns = dict(zip(table.meta["noll_indices"], table.meta["deviation_columns"], strict=True))
+    for name, terms, true_um in (("coma", (7, 8), np.hypot(*COMA_UM)), ("astigmatism", (5, 6), ASTIGMATISM_UM)):
+        measured_um = np.hypot(*(average[columns[term]].to_value("um") for term in terms))
+        if not abs(measured_um - true_um) <= MAX_ERROR_UM:
+            raise SystemExit(
+                f"The delay means little, because a corner of visit {visit} has {measured_um:.2f} um of {name} "
+                f"instead of {true_um:.2f}."
+            )
 
 
 def wait_until_quiet() -> None:
@@ -98,6 +117,8 @@ def measure_exposures(folder: Path, raws: dict[int, list[Path]], environment: di
             columns = [table[name] for table in tables for name in table.meta["opd_columns"]]
             if not all(len(column) and np.isfinite(column).all() for column in columns):
                 raise SystemExit(f"a corner of visit {visit} has no wavefront")
+            for table in tables:
+                require_true_wavefront(table, visit)
             n_pairs = sum(table.meta["n_pairs"] for table in tables)
             print(f"{visit}: {delays_s[-1]:.1f} s, {cpu_s:.1f} s of CPU, {n_pairs} pairs of donuts", flush=True)
     print(f"median delay after the first exposure: {statistics.median(delays_s[1:]):.1f} s")

@@ -17,6 +17,7 @@ import tempfile
 import time
 from collections.abc import Callable, Iterable
 from datetime import date, timedelta
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -100,12 +101,18 @@ def write_results_and_calib_uses(
     return len(results), len(uses)
 
 
-def time_search(store: ProvenanceStore, label: str, pattern: str) -> None:
+def time_search(store: ProvenanceStore, label: str, pattern: str, *, n_exposures: int, n_detectors: int) -> None:
+    """Print the times of a search, and exit unless it finds this number of exposures with as many detectors each."""
     times_s = []
     for _ in range(6):
         begin = time.perf_counter()
         affected = store.affected(CAMERA, calib=pattern)
         times_s.append(time.perf_counter() - begin)
+    if (affected.n_exposures, affected.n_results) != (n_exposures, n_exposures * n_detectors):
+        sys.exit(
+            f"The time means little, because the search for {label} finds {affected.n_results} results of "
+            f"{affected.n_exposures} exposures, instead of {n_exposures * n_detectors} of {n_exposures}."
+        )
     print(
         f"  {label:46} {affected.n_results:7} results of {affected.n_exposures:4} exposures   "
         f"first {times_s[0]:6.3f} s   median {statistics.median(times_s[1:]):6.3f} s",
@@ -144,10 +151,12 @@ def measure(arguments: argparse.Namespace, url: str, write: RowWriter) -> None:
     )
     store = ProvenanceStore(results.engine)
     day = make_day_obs(arguments.days // 2)
-    time_search(store, "a flat of one detector", make_calib_id("flat-r_57", 94, day))
-    time_search(store, "a bias of one detector, and the calibs built with it", make_calib_id("bias", 94, day))
-    time_search(store, "a flat of every detector", f"{CAMERA}-*-flat-r_57-{day}T200000-v1")
-    time_search(store, "a bias of every detector, and the calibs built with it", f"{CAMERA}-*-bias-{day}T200000-v1")
+    search_one = partial(time_search, store, n_exposures=arguments.busy, n_detectors=1)
+    search_all = partial(time_search, store, n_exposures=arguments.busy, n_detectors=N_DETECTORS)
+    search_one("a flat of one detector", make_calib_id("flat-r_57", 94, day))
+    search_one("a bias of one detector, and the calibs built with it", make_calib_id("bias", 94, day))
+    search_all("a flat of every detector", f"{CAMERA}-*-flat-r_57-{day}T200000-v1")
+    search_all("a bias of every detector, and the calibs built with it", f"{CAMERA}-*-bias-{day}T200000-v1")
     results.close()
 
 

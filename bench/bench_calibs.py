@@ -25,6 +25,7 @@ from whole_system import (
     Timing,
     measure_cpu_s,
     measure_private_memory,
+    require_full_work,
     stage_exposure,
     start_system,
     wait_until_idle,
@@ -59,11 +60,16 @@ def sample_worker_memory(workers: list[list[psutil.Process]]) -> Iterator[list[i
 
 
 def deliver_science(system: System, exposures: list[StagedExposure]) -> list[Timing]:
-    """Deliver exposures one at a time, each after the roles have become idle; return their timings."""
+    """Deliver exposures one at a time, each after the roles have become idle; return their timings.
+
+    Exit unless they are measured with all certified calibs.
+    """
+    certified = system.results.calibs(CAMERA_NAME, state=CalibState.CERTIFIED)
     timings = []
     for exposure in exposures:
         wait_until_idle(system.supervisor)
         timings.append(system.deliver(exposure))
+        require_full_work(system, exposure, certified)
     return timings
 
 

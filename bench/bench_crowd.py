@@ -31,6 +31,10 @@ def main() -> None:
         print(f"{client}: {dict(statuses)}")
     print(f"responses to the scripts: {dict(crowd.answers)}")
     print(f"display: {crowd.reload_cpu_s:.1f} core-s until all pages had reloaded, at most {crowd.peak_mb:.0f} MB")
+    if errors := [status for status in crowd.statuses["observer"] if status >= 300]:
+        sys.exit(f"The times mean little, because some of the observer's calls have failed, with statuses {errors}.")
+    if crowd.answers["cancelled"] != arguments.scripts:
+        sys.exit("The times mean little, because not every script has learnt that its request was cancelled.")
 
 
 if __name__ == "__main__":

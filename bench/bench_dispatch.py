@@ -34,6 +34,7 @@ from rapid.worker.pace import ClaimSizer
 N_JOBS = 189
 N_WORKERS = 2
 EXPOSURE_ID_BASE = 20261120 * 100_000
+METRICS = {"sky_level_adu": 812.5, "psf_fwhm_arcsec": 0.71}
 SPAWN = multiprocessing.get_context("spawn")
 
 
@@ -72,7 +73,7 @@ def rapid_worker(url: str, name: str) -> None:
 
 
 def no_op(_job: Job) -> dict[str, float]:
-    return {"sky_level_adu": 812.5, "psf_fwhm_arcsec": 0.71}
+    return METRICS
 
 
 def bare_worker(url: str) -> None:
@@ -115,9 +116,11 @@ class RapidSystem:
         self.job_queue.post(make_batch(number, range(N_JOBS)))
         gather = self.job_queue.next_gather("g0", timeout_s=60)
         assert gather is not None
-        assert len(gather.finished) == N_JOBS
         self.job_queue.complete_gather(gather)
-        return time.perf_counter() - begin
+        elapsed_s = time.perf_counter() - begin
+        if gather.batch != make_key(number) or gather.results != dict.fromkeys(range(N_JOBS), METRICS):
+            sys.exit(f"The time means little, because the gather of round {number} lacks the metrics of some jobs.")
+        return elapsed_s
 
 
 class BareSystem:

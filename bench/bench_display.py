@@ -17,8 +17,11 @@ import sys
 import tempfile
 import threading
 import time
+from collections.abc import Collection
 from pathlib import Path
 from urllib.parse import urlsplit
+
+from playwright.sync_api import Page
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 
@@ -31,6 +34,8 @@ from tests.support.browser import open_browser
 
 DAY_OBS = 20261120
 PAGES = ("/", f"/night/{DAY_OBS}", "/focus", "/calibrations", "/cluster", f"/log/{DAY_OBS}", "/requests", "/control")
+DELIVERY_TIMEOUT_S = 60.0
+"""Time after the night within which all results must have reached the viewers and the screen."""
 
 RECORD_PAINTS_SCRIPT = """
 () => {
@@ -86,7 +91,7 @@ class Viewer:
 
     async def run(self, ready: asyncio.Semaphore) -> None:
         reader, writer = await asyncio.open_connection(self._host, self._port, limit=2**24)
-        writer.write(b"GET /api/events HTTP/1.1\r\nHost: here\r\nAccept: text/event-stream\r\n\r\n")
+        writer.write(b"GET /api/events HTTP/1.1\r\nHost: localhost\r\nAccept: text/event-stream\r\n\r\n")
         ready.release()
         try:
             while line := await reader.readline():
@@ -179,6 +184,24 @@ def run_viewers(address: str, n: int) -> tuple[list[Viewer], threading.Thread, "
     return viewers, thread, loop
 
 
+def require_delivery(viewers: list[Viewer], page: Page, *, n_exposures: int, detectors: Collection[int]) -> None:
+    """Exit unless all viewers get every result after the first exposure, and the page shows the last one as complete."""
+    jobs = {(DAY_OBS * 100_000 + seq_num, number) for seq_num in range(2, n_exposures + 1) for number in detectors}
+    last_paint = [f"{n_exposures:06d}", f"{len(detectors)}/{len(detectors)}"]
+    end_s = time.monotonic() + DELIVERY_TIMEOUT_S
+    while True:
+        n_lost = sum(job not in viewer.arrivals for viewer in viewers for job in jobs)
+        shown = page.evaluate("() => window.seen.at(-1)?.slice(1)")
+        if not n_lost and shown == last_paint:
+            return
+        if time.monotonic() > end_s:
+            sys.exit(
+                f"The times mean little: {n_lost} results did not reach a viewer, "
+                f"and the page shows {shown} where {last_paint} is expected."
+            )
+        page.wait_for_timeout(100)
+
+
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--viewers", type=int, default=50)
@@ -187,6 +210,7 @@ def main() -> None:
     parser.add_argument("--pace", type=float, default=0.25, help="seconds between groups of 32 results")
     arguments = parser.parse_args()
     camera = load_camera(arguments.camera)
+    n_exposures = 1 + arguments.exposures  # The first one is not measured.
     with tempfile.TemporaryDirectory() as name, EmbeddedValkey(Path(name) / "valkey") as valkey:
         folder = Path(name)
         results = open_results(str(folder / "results.sqlite"))
@@ -200,7 +224,7 @@ def main() -> None:
                 page.goto(address)
                 page.locator("#live[data-link=live]").wait_for()
                 page.evaluate(RECORD_PAINTS_SCRIPT)
-                night_thread = threading.Thread(target=simulator.play_night, args=(arguments.exposures,), daemon=True)
+                night_thread = threading.Thread(target=simulator.play_night, args=(n_exposures,), daemon=True)
                 night_thread.start()
                 other = browser.new_page(viewport={"width": 1600, "height": 900})
                 paints: dict[str, list[float]] = {path: [] for path in PAGES}
@@ -212,7 +236,7 @@ def main() -> None:
                             " e ? done(e.startTime) : requestAnimationFrame(look); }; look(); })"
                         )
                         paints[path].append(paint_ms / 1000)
-                page.wait_for_timeout(1000)
+                require_delivery(viewers, page, n_exposures=n_exposures, detectors=camera.science_ids)
                 seen = page.evaluate("() => window.seen")
         finally:
             process.terminate()
@@ -227,14 +251,8 @@ def report(viewers, simulator, paint_records, paints, *, n_detectors: int) -> No
         viewer.arrivals[key] - completed_at
         for viewer in viewers
         for key, completed_at in simulator.job_completion_times.items()
-        if key in viewer.arrivals and key not in warm_up_jobs
+        if key not in warm_up_jobs
     ]
-    n_lost = sum(
-        1
-        for viewer in viewers
-        for key in simulator.job_completion_times
-        if key not in viewer.arrivals and key not in warm_up_jobs
-    )
     screen_delays_s = []
     for seq_num, completed_at in simulator.exposure_completion_times.items():
         shown = f"{n_detectors}/{n_detectors}"
@@ -249,7 +267,7 @@ def report(viewers, simulator, paint_records, paints, *, n_detectors: int) -> No
         if painted_at is not None and seq_num > 1:
             screen_delays_s.append(max(painted_at - completed_at, 0.0))
     print(
-        f"{len(viewers)} viewers, {len(simulator.exposure_completion_times)} exposures of {n_detectors} detectors; {n_lost} results did not reach a viewer"
+        f"{len(viewers)} viewers, {len(simulator.exposure_completion_times) - 1} exposures of {n_detectors} detectors"
     )
     print_percentiles("completed job to a viewer's stream", stream_delays_s, 200)
     print_percentiles("last result of an exposure to the screen", screen_delays_s, 200)

@@ -76,6 +76,9 @@ def measure_up(raws: Path, env: Mapping[str, str]) -> str:
                 cpu_s = sum_cpu_s(root)
                 wait_for_text(client, url, "visit_summary")  # The plots have been drawn.
                 memory = [process.memory_full_info() for process in (root, *root.children(recursive=True))]
+                headline = client.get(f"{url.rstrip('/')}/api/now").json()["headline"]
+                if headline["mark"] != "good":
+                    sys.exit(f"The time means little, because a flawless frame is shown as {headline['word']}.")
             finally:
                 up.send_signal(signal.SIGINT)
                 up.stdout.read()

@@ -44,6 +44,7 @@ from whole_system import (
     System,
     Timing,
     evict_from_page_cache,
+    require_full_work,
     stage_exposure,
     start_system,
     wait_until_idle,
@@ -153,16 +154,6 @@ def report(system: System, exposure: StagedExposure, timing: Timing, case: str) 
         f"sky {metrics['sky_level_e_median']:.1f} electron, {metrics['n_stars_total']} stars. {summary.verdict.text}",
         flush=True,
     )
-
-
-def require_full_work(system: System, exposure: StagedExposure, records: list[CalibRecord]) -> None:
-    """Exit unless every CCD has a PSF and all its calibs, because any other job does less work than the peers."""
-    results = system.results.results(exposure.planned.exposure_id)
-    if (n_measured := sum(bool(result.metrics.get("n_psf_stars")) for result in results)) < len(exposure.paths):
-        raise SystemExit(f"Only {n_measured} of {len(exposure.paths)} CCDs have a PSF. The times are not valid.")
-    applied = {calib_id for result in results for calib_id in result.provenance.calibs.values()}
-    if unused := sorted({record.calib_id for record in records} - applied):
-        raise SystemExit(f"{len(unused)} calibs were not applied, such as {unused[0]}. The times are not valid.")
 
 
 @contextmanager

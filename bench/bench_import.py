@@ -14,11 +14,13 @@ import sys
 import tempfile
 import time
 from collections.abc import Iterator
-from contextlib import ExitStack
+from contextlib import ExitStack, closing
 from datetime import date, timedelta
 from pathlib import Path
 
 import numpy as np
+
+from rapid.stores.results.store import open_results
 
 VISITS_PER_FILTER, CADENCE_S, N_CCDS = 50, 40.0, 189
 FIRST_NIGHT, FIRST_MJD = date(2026, 2, 1), 61073.02
@@ -79,6 +81,16 @@ def time_command(folder: Path, *arguments: str | Path) -> tuple[float, float]:
     return time.perf_counter() - start_s, sum(resource.getrusage(resource.RUSAGE_CHILDREN)[:2]) - cpu_before_s
 
 
+def require_visits(folder: Path, n_visits: int) -> None:
+    """Exit unless the data folder has all visits, and the last of them has a verdict."""
+    with closing(open_results(str(folder / "data" / "results.sqlite"), with_imported=True)) as results:
+        if (n_stored := sum(n for _, n in results.nights("LSSTCam"))) != n_visits:
+            sys.exit(f"The time means little, because {n_stored} of {n_visits} visits were stored.")
+        (last,) = results.summaries("LSSTCam", limit=1)
+    if last.verdict is None or last.verdict.has_failed or last.verdict.lacks_fwhm:
+        sys.exit("The time means little, because the last visit has no verdict on its stars.")
+
+
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--visits", type=int, default=30_000)
@@ -97,6 +109,7 @@ def main() -> None:
         print(
             f"{resource.getrusage(resource.RUSAGE_CHILDREN).ru_maxrss / 1024:.0f} MB of memory, {stored_mb:.0f} MB stored"
         )
+        require_visits(folder, arguments.visits)
 
 
 if __name__ == "__main__":

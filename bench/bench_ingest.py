@@ -12,6 +12,7 @@ import statistics
 import sys
 import tempfile
 import time
+from contextlib import closing
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).parents[1]))
@@ -74,7 +75,8 @@ async def ingest_by_role(root: Path, names: list[str], n_exposures: int, url: st
                     announced_at |= {detector: now for detector in message.detectors if detector not in announced_at}
                 last_message_id = messages[-1][0] if messages else last_message_id
             written_at = await writing
-            assert announced_at.keys() == written_at.keys()
+            if announced_at.keys() != written_at.keys():
+                sys.exit(f"The rate means little, because {len(announced_at)} of {len(names)} raws were announced.")
             latencies += [announced_at[detector] - written_at[detector] for detector in written_at]
         elapsed_s = time.monotonic() - begin
         stop.set()
@@ -122,6 +124,14 @@ def ingest_one_at_a_time(root: Path, names: list[str], n_peer: int) -> dict[str,
     }
 
 
+def require_raws(folder: Path, n_raws: int) -> None:
+    """Exit unless a repository has this number of raws."""
+    with closing(open_repository(RepositorySettings(str(folder)), CAMERA)) as repository:
+        n_found = len(repository.butler.query_datasets("raw", RUN, limit=None, explain=False))
+    if n_found != n_raws:
+        sys.exit(f"The rate means little, because the {folder.name}'s repository has {n_found} of {n_raws} raws.")
+
+
 def main() -> None:
     n_detectors, n_exposures, n_peer = (int(text) for text in [*sys.argv[1:], *("189", "3", "60")[len(sys.argv) - 1 :]])
     names = [detector.name for detector in CAMERA.detectors if detector.purpose.value == "SCIENCE"][:n_detectors]
@@ -130,6 +140,8 @@ def main() -> None:
         with EmbeddedValkey(root / "valkey") as valkey:
             role = asyncio.run(ingest_by_role(root, names, n_exposures, valkey.url))
         peer = ingest_one_at_a_time(root, names, n_peer)
+        require_raws(root / "role", len(names) * n_exposures)
+        require_raws(root / "peer", len(names[:n_peer]))
     ratio = round(role["raws_per_s"] / peer["raws_per_s"], 1)
     print(json.dumps({"role": role, "library_one_at_a_time": peer, "throughput_ratio": ratio}, indent=2))
 

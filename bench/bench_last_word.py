@@ -13,7 +13,7 @@ import tempfile
 from pathlib import Path
 from threading import Event as ThreadEvent
 
-from whole_system import follow_events, measure_cpu_s, wait_until_idle
+from whole_system import follow_events, measure_cpu_s, require_judged_exposures, wait_until_idle
 
 from payloads.verdict.verdict import Verdict
 from rapid.definitions.camera.store import load_camera
@@ -77,6 +77,7 @@ def main() -> None:
                     print(f"  {measure_cpu_s(supervisor).total() - cpu_before_s:.1f} core-s", flush=True)
         finally:
             supervisor.stop()
+        require_judged_exposures(settings.results, CAMERA, options.n)
     first_s, *later_s = final_verdict_delays_s
     print(f"last raw to final verdict: median {statistics.median(later_s or [math.nan]):.2f} s, first {first_s:.2f} s")
 

@@ -22,6 +22,7 @@ import redis
 sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 
 from bench.bench_preemption import EventWaiter, print_latencies
+from bench.whole_system import require_judged_exposures
 from rapid.job_queue.client import JobQueue
 from rapid.job_queue.models import EventKind
 from rapid.job_queue.valkey import EmbeddedValkey
@@ -114,6 +115,7 @@ def main() -> None:
                 n_commands_before, cpu_before_s = count_commands(client), read_cpu_s(processes)
                 ThreadEvent().wait(options.idle)
                 n_sent, cpu = count_commands(client) - n_commands_before, read_cpu_s(processes) - cpu_before_s
+        require_judged_exposures(str(folder / "data" / "results.sqlite"), "OneChip", len(raws))
     print_latencies("raw in the directory to job started", start_delays_ms)
     print_latencies("last result to summary ready", gather_delays_ms)
     print(f"idle: {n_sent / options.idle:.2f} commands a second, {100 * cpu / options.idle:.2f} % of a core, "

@@ -11,6 +11,7 @@ import argparse
 import io
 import os
 import statistics
+import sys
 import time
 from itertools import pairwise
 
@@ -25,13 +26,16 @@ from PIL import Image  # noqa: E402
 from sky_raws import CAMERA_NAME  # noqa: E402
 
 from payloads.focal_plane.binned_images import read_binned, subtract_sky  # noqa: E402
-from payloads.focal_plane.mosaic import draw_mosaic  # noqa: E402
+from payloads.focal_plane.mosaic import draw_mosaic, native_scale  # noqa: E402
 from payloads.focal_plane.pyramid import draw_pyramid  # noqa: E402
-from payloads.focal_plane.stretch import choose_stretch  # noqa: E402
+from payloads.focal_plane.stretch import Stretch, choose_stretch  # noqa: E402
 from rapid.definitions.camera.geometry import extent_mm, rotate_to_focal_plane  # noqa: E402
 from rapid.definitions.camera.store import load_camera  # noqa: E402
 
 CAMERA = load_camera(CAMERA_NAME)
+PIXELS_PER_MM = native_scale(CAMERA)
+MAX_GREY_DIFFERENCE = 2.0
+"""Allowed difference between the mean grey levels of the mosaic and of its JPEG, which is binned and rounded."""
 
 
 def make_binned_files() -> dict[int, bytes]:
@@ -65,11 +69,12 @@ def time_rapid(files: dict[int, bytes]) -> dict[str, float]:
     mark("its JPEG and all tiles")
     images = {number: subtract_sky(image, factor=1.5) for number, image in images.items()}
     mark("sky subtracted, scaled")
-    stretch = choose_stretch(images.values(), is_sky_image=True)
-    draw_pyramid(CAMERA, draw_mosaic(CAMERA, images, stretch), stretch)
+    skyless_stretch = choose_stretch(images.values(), is_sky_image=True)
+    draw_pyramid(CAMERA, draw_mosaic(CAMERA, images, skyless_stretch), skyless_stretch)
     mark("calibrated mosaic, JPEG and tiles")
     times_s = {name: after - before for (_, before), (name, after) in pairwise(marks)}
     times_s["all of it"] = marks[-1][1] - marks[0][1]
+    require_right_mosaic(files, stretch, mosaic, drawn.picture)
     print(
         f"  {mosaic.shape[1]} x {mosaic.shape[0]} px, JPEG {len(drawn.picture) / 1e6:.1f} MB, tiles {len(drawn.tiles) / 1e6:.1f} MB"
     )
@@ -79,15 +84,25 @@ def time_rapid(files: dict[int, bytes]) -> dict[str, float]:
 def assemble_with_numpy(files: dict[int, bytes]) -> np.ndarray:
     """Return the mosaic of floats as a script would make it."""
     x0, x1, y0, y1 = extent_mm(CAMERA)
-    mosaic = np.full((int((y1 - y0) * 12.5) + 1, int((x1 - x0) * 12.5) + 1), np.nan, np.float32)
+    mosaic = np.full((int((y1 - y0) * PIXELS_PER_MM) + 1, int((x1 - x0) * PIXELS_PER_MM) + 1), np.nan, np.float32)
     for number, data in files.items():
         detector = CAMERA.by_id[number]
         with fits.open(io.BytesIO(data)) as hdus:
             image = rotate_to_focal_plane(np.asarray(hdus[0].data, np.float32), detector)[::-1]
         w, h = detector.focal_plane_size_mm
-        left, top = round((detector.x_mm - w / 2 - x0) * 12.5), round((y1 - detector.y_mm - h / 2) * 12.5)
+        left = round((detector.x_mm - w / 2 - x0) * PIXELS_PER_MM)
+        top = round((y1 - detector.y_mm - h / 2) * PIXELS_PER_MM)
         mosaic[top : top + image.shape[0], left : left + image.shape[1]] = image
     return mosaic
+
+
+def require_right_mosaic(files: dict[int, bytes], stretch: Stretch, mosaic: np.ndarray, picture: bytes) -> None:
+    """Exit unless our mosaic has the pixels of the peers' one, and its JPEG is as bright."""
+    height, width = mosaic.shape
+    if not np.array_equal(mosaic, stretch.levels(assemble_with_numpy(files))[:height, :width]):
+        sys.exit("The times mean little, because our mosaic differs from that of the peers.")
+    if abs(np.asarray(Image.open(io.BytesIO(picture))).mean() - mosaic.mean()) > MAX_GREY_DIFFERENCE:
+        sys.exit("The times mean little, because our JPEG does not show the mosaic.")
 
 
 def time_pillow(files: dict[int, bytes]) -> dict[str, float]:

@@ -47,6 +47,14 @@ def time_calib_loading(cache: CalibCache, detector: int) -> float:
     return time.perf_counter() - begin
 
 
+def require_pixels(cache: CalibCache, detector: int, pixels: np.ndarray) -> None:
+    """Exit unless each calib has the pixels that were stored, apart from their rounding."""
+    for kind in KINDS:
+        loaded = cache.get(make_info(detector), kind).pixels
+        if not np.allclose(loaded, pixels, atol=loaded.step if loaded.is_scaled else 0.0):
+            sys.exit(f"The times mean little, because the loaded {kind} differs from the stored one.")
+
+
 def main() -> None:
     n_trials = int(sys.argv[1]) if len(sys.argv) > 1 else 3
     times_s: dict[str, list[float]] = {"not announced": [], "announced": [], "the preload itself": []}
@@ -73,7 +81,10 @@ def main() -> None:
                     ):
                         step += 1
                     times_s["the preload itself"].append(time.perf_counter() - begin)
+                    if step != len(KINDS):
+                        sys.exit(f"The times mean little, because {step} of {len(KINDS)} calibs were preloaded.")
                 times_s["announced" if is_announced else "not announced"].append(time_calib_loading(cache, 94))
+                require_pixels(cache, 94, pixels)
                 results.close()
     medians = {f"{name} [s]": round(statistics.median(times), 4) for name, times in times_s.items()}
     medians["gained [s]"] = round(medians["not announced [s]"] - medians["announced [s]"], 4)

@@ -7,6 +7,7 @@ Usage: python bench/bench_outage.py [--workers 189] [--repeats 7]
 
 import argparse
 import statistics
+import sys
 import tempfile
 from pathlib import Path
 
@@ -52,7 +53,14 @@ def measure_exposure_s(url: str, n_workers: int, *, has_outage: bool) -> float:
                         job_queue.complete(job, {})
             job_queue.advance_clock(1500)
             job_queue.tick()
-        return read_cpu_s(client) - start_s
+        cpu_s = read_cpu_s(client) - start_s
+
+        counters = job_queue.status().counters
+    outcomes = {name: counters[name] for name in ("finished", "failed", "dead_letters") if counters.get(name)}
+    expected = {"failed": 2 * n_workers} if has_outage else {"finished": n_workers}
+    if outcomes != expected:
+        sys.exit(f"The time means little, because the job queue has counted {outcomes} instead of {expected}.")
+    return cpu_s
 
 
 def main() -> None:

@@ -16,6 +16,7 @@ from collections.abc import Callable
 from pathlib import Path
 
 import numpy as np
+from whole_system import require_judged_exposures
 
 from rapid.definitions.camera.store import load_camera
 from rapid.job_queue.client import AsyncJobQueue
@@ -120,6 +121,7 @@ def main() -> None:
             measured = asyncio.run(deliver_exposures(supervisor, moves, arguments.workers, arguments.cadence))
         finally:
             supervisor.stop()
+        require_judged_exposures(settings.results, CAMERA, arguments.exposures)
         costs = load_costs("quicklook", str(folder / "data" / "results.sqlite"), camera)
         results = open_results(str(folder / "data" / "results.sqlite"))
         gather_times_s = [item.timings.get("total_s", 0.0) for item in results.summaries(CAMERA, limit=100)]

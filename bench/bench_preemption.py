@@ -13,14 +13,16 @@ import subprocess
 import sys
 import tempfile
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import closing, contextmanager
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 
+from bench.whole_system import require_psfs
 from rapid.job_queue.client import JobQueue
 from rapid.job_queue.models import BatchKey, BatchSpec, Event, EventKind, Priority, WorkerMode
 from rapid.job_queue.valkey import EmbeddedValkey
+from rapid.stores.results.store import open_results
 from rapid.system.camera import load_and_register_camera
 from replay.simulated.night import NightSimulator, directory_sink
 from replay.simulated.plan import NightPlan
@@ -138,6 +140,11 @@ def main() -> None:
                     waiter.wait_for(EventKind.JOB_FINISHED, backlog)
                     wait_for_line(process, "spare child ready")
             preemptions = job_queue.status().counters.get("preemptions", 0)
+        with closing(open_results(str(folder / "data" / "results.sqlite"))) as results:
+            require_psfs(results.results(current_exposure), 1 + 2 * rounds)
+            require_psfs(results.results(backlog_exposure), rounds)
+    if preemptions < rounds:
+        sys.exit(f"The times mean little, because only {preemptions} of {rounds} backlog jobs were pre-empted.")
     print(f"{preemptions} pre-emptions in {rounds} rounds")
     print_latencies("idle worker: post to start", [float(s - b) for b, s, _ in idle])
     print_latencies("busy worker: post to start (the switch)", [float(s - b) for b, s, _ in busy])

@@ -19,6 +19,7 @@ from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 
+from payloads.verdict.grades import Judgement
 from rapid.definitions.camera.store import load_camera
 from rapid.gather.settling import background
 from rapid.gather.settling.settler import Settler
@@ -68,6 +69,9 @@ def measure(folder: Path, *, n_nights: int, n_fields: int, n_exposures: int) -> 
         costs_s = [expose(results, n_nights, n + 1, n % n_fields) + settle(gather) for n in range(n_exposures)]
         if due := results.due_nights("LATISS"):
             raise SystemExit(f"These nights were not settled: {due}")
+        for summary in results.summaries("LATISS", limit=n_exposures):
+            if summary.verdict.judgement is not Judgement.GOOD:
+                sys.exit(f"The time means little, because a clear exposure is not Good: {summary.verdict.text}")
     return 1000 * statistics.mean(costs_s)
 
 

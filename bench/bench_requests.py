@@ -24,6 +24,7 @@ from types import SimpleNamespace
 sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 
 from rapid.client import RapidClient
+from rapid.coordination.requests.answers import RequestAnswer
 from rapid.gather.decide import summarise
 from rapid.gather.role import make_event_data
 from rapid.job_queue.client import JobQueue
@@ -61,6 +62,12 @@ def finish_job_and_gather(job_queue: JobQueue, results: ResultsStore) -> float:
     return time.perf_counter()
 
 
+def require_answer(answer: RequestAnswer | None, exposure_id: int) -> None:
+    """Exit unless a script has got the complete answer for its own exposure."""
+    if answer is None or not answer.is_complete or [item.exposure_id for item in answer.exposures] != [exposure_id]:
+        sys.exit(f"The times mean little, because the request for exposure {exposure_id} got this answer: {answer}")
+
+
 def main() -> None:
     n = int(sys.argv[1]) if len(sys.argv) > 1 else 300
     with tempfile.TemporaryDirectory() as folder, EmbeddedValkey(Path(folder) / "valkey") as valkey:
@@ -77,25 +84,27 @@ def main() -> None:
         try:
             with JobQueue(valkey.url, CAMERA) as job_queue, RapidClient(valkey.url, CAMERA) as client:
                 for index in range(n + 10):
+                    exposure_id = EXPOSURE_ID_BASE + index + 1
                     begin = time.perf_counter()
                     request = client.request(
-                        exposures=[EXPOSURE_ID_BASE + index + 1],
+                        exposures=[exposure_id],
                         detectors=[DETECTOR],
                         pipeline="quicklook",
                         reuse=False,
                         accept_s=60.0,
                     )
                     accepted_s = time.perf_counter() - begin
-                    end = SimpleNamespace(at=0.0)
+                    end = SimpleNamespace(at=0.0, answer=None)
 
                     def wait(request=request, end=end) -> None:
-                        assert request.wait(60.0).is_complete
+                        end.answer = request.wait(60.0)
                         end.at = time.perf_counter()
 
                     waiter = threading.Thread(target=wait)
                     waiter.start()
                     gathered_at = finish_job_and_gather(job_queue, results)
                     waiter.join()
+                    require_answer(end.answer, exposure_id)
                     if index >= 10:  # the first ones warm connections and caches
                         accept_delays_s.append(accepted_s)
                         wake_delays_s.append(end.at - gathered_at)

@@ -18,6 +18,7 @@ from pathlib import Path
 
 import psutil
 from bench_plan import CAMERA, deliver_exposures, stage_raws
+from whole_system import require_judged_exposures
 
 from rapid.job_queue.client import AsyncJobQueue
 from rapid.stores.results.store import open_results
@@ -116,6 +117,7 @@ def main() -> None:
             usage_at_end = measure_usage()
         finally:
             supervisor.stop()
+        require_judged_exposures(settings.results, arguments.camera, arguments.exposures)
         results = open_results(settings.results)
         jobs = [
             item.timings

@@ -8,6 +8,7 @@ rows in each frame, from the newest exposure to the oldest and back, and again w
 
 import argparse
 import os
+import sys
 import tempfile
 import threading
 from collections.abc import Callable
@@ -15,6 +16,7 @@ from pathlib import Path
 
 from bench_display import percentile, start_display
 from playwright.sync_api import CDPSession, Page
+from playwright.sync_api import TimeoutError as PageTimeoutError
 
 from rapid.definitions.camera.store import load_camera
 from rapid.job_queue.valkey import EmbeddedValkey
@@ -27,8 +29,10 @@ async ([frames, step]) => {
   const deltas = [];
   let down = true;
   let turns = 0;
+  let furthest = 0;
   let before = await new Promise(requestAnimationFrame);
   for (let n = 0; n < frames; n += 1) {
+    furthest = Math.max(furthest, box.scrollTop);
     if (down && box.scrollTop + box.clientHeight >= box.scrollHeight - 1) { down = false; turns += 1; }
     else if (!down && box.scrollTop <= 0) { down = true; turns += 1; }
     box.scrollTop += down ? step : -step;
@@ -36,7 +40,14 @@ async ([frames, step]) => {
     deltas.push(now - before);
     before = now;
   }
-  return {deltas, turns, last: document.querySelector('#table tbody tr[data-href]')?.dataset.href ?? ''};
+  return {deltas, turns, furthest};
+}
+"""
+HAS_ROW_IN_VIEW_SCRIPT = """
+() => {
+  const box = document.querySelector('#scroll').getBoundingClientRect();
+  const rows = [...document.querySelectorAll('#table tbody tr[data-href]')].map((row) => row.getBoundingClientRect());
+  return rows.some((row) => row.bottom > box.top && row.top < box.bottom);
 }
 """
 
@@ -66,6 +77,14 @@ def make_cpu_reader(page: Page) -> tuple[Callable[[], dict[str, float]], CDPSess
     return read, session
 
 
+def require_on_page(page: Page, script: str, problem: str) -> None:
+    """Exit unless a script comes to return true."""
+    try:
+        page.wait_for_function(script, timeout=60_000)
+    except PageTimeoutError:
+        sys.exit(f"The times mean little, because {problem}.")
+
+
 def scroll(page: Page, label: str, frames: int, step: int) -> int:
     """Scroll, and print frame times and CPU time of a frame; return how often it changed direction."""
     read, session = make_cpu_reader(page)
@@ -73,6 +92,9 @@ def scroll(page: Page, label: str, frames: int, step: int) -> int:
     outcome = page.evaluate(SCROLL_SCRIPT, [frames, step])
     used = {name: (value - before[name]) / frames for name, value in read().items()}
     session.detach()
+    if step and not outcome["furthest"]:
+        sys.exit("The times mean little, because the table has not moved. It may have too few rows.")
+    require_on_page(page, HAS_ROW_IN_VIEW_SCRIPT, "the table draws no rows where it was scrolled to")
     print_frame_times(label, outcome["deltas"])
     parts = ", ".join(f"{name.lower()} {value:.1f}" for name, value in used.items() if name != "Task")
     print(f"{'':24} CPU of the page's main thread {used['Task']:.1f} ms a frame ({parts})")
@@ -114,6 +136,8 @@ def main() -> None:
                 )
                 changing.start()
                 scroll(page, "scrolling, live", arguments.frames, arguments.step)
+                has_grown = f"() => Number(document.querySelector('#count').textContent) > {arguments.exposures}"
+                require_on_page(page, has_grown, "no new exposure has reached the table")
                 rows = page.locator("#table tbody tr").count()
                 print(f"turned round {turns} times; {rows} rows in the document; load {os.getloadavg()[0]:.1f}")
         finally:

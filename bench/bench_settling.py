@@ -26,6 +26,7 @@ from rapid.job_queue.valkey import EmbeddedValkey
 DUSK, FIRST_NIGHT = datetime(2026, 6, 15, 1, tzinfo=UTC), 20260614
 TOKEN = secrets.token_hex()
 N_GRADES = 3
+EXPOSURE_TIME_S = 10
 
 
 def import_nights(folder: Path, environment: dict[str, str], *, n_nights: int, n_visits: int) -> None:
@@ -36,7 +37,7 @@ def import_nights(folder: Path, environment: dict[str, str], *, n_nights: int, n
         for visit in range(n_visits):
             begin = DUSK + timedelta(days=night, seconds=20 * visit)
             values = f"{rng.gauss(2, 0.08):.3f},0.05,{rng.gauss(900, 20):.0f},{rng.gauss(0.97, 0.005):.3f}"
-            lines.append(f"{begin:%Y-%m-%d %H:%M:%S},10,r,Field,1.2,{values}")
+            lines.append(f"{begin:%Y-%m-%d %H:%M:%S},{EXPOSURE_TIME_S},r,Field,1.2,{values}")
     table = folder.with_suffix(".csv")
     table.write_text("\n".join(lines) + "\n", encoding="utf-8")
     run(environment | {"RAPID_DATA": str(folder)}, "import", str(table), "--camera", "Small")
@@ -60,28 +61,43 @@ def open_night(client) -> list[int]:
     return [row["exposure_id"] for row in client.get(f"/api/nights/{FIRST_NIGHT}").json()["exposures"]]
 
 
-def open_totals(client) -> None:
-    """Ask for the totals until all nights are graded."""
-    while any(night["targets"] is None for night in client.get("/api/targets").json()["nights"]):
-        pass
+def open_totals(client) -> list[dict]:
+    """Ask for the totals until all nights are graded, and return those of each target."""
+    while True:
+        season = client.get("/api/targets").json()
+        if all(night["targets"] is not None for night in season["nights"]):
+            return season["targets"]
 
 
-def measure_night(environment: dict[str, str]) -> str:
+def require_totals(client, *, n_visits: int, n_overridden: int) -> None:
+    """Exit unless the totals have all visits, and only the overridden ones are Bad."""
+    targets = open_totals(client)
+    n_counted = sum(row["n_exposures"] for row in targets)
+    n_bad = round(60 * sum(row["bad_minutes"] for row in targets) / EXPOSURE_TIME_S)
+    if (n_counted, n_bad) != (n_visits, n_overridden):
+        sys.exit(
+            f"The times mean little, because {n_bad} of {n_counted} visits are Bad, instead of {n_overridden} of {n_visits}."
+        )
+
+
+def measure_night(environment: dict[str, str], n_visits: int) -> str:
     """Return the costs of a settled night on a new display."""
     run(environment, "night", "report", "all")
     with start_role("display", environment) as (display, client):
         opening_ms = measure_cpu_ms(partial(open_night, client), [display])
         exposures = open_night(client)[: N_GRADES + 1]
         grades_ms = [measure_cpu_ms(partial(grade, client, exposure), [display]) for exposure in exposures]
+        require_totals(client, n_visits=n_visits, n_overridden=len(exposures))
     return f"opening {opening_ms:.0f} ms, a typed grade {statistics.median(grades_ms[1:]):.0f} ms"
 
 
-def measure_season(environment: dict[str, str]) -> str:
+def measure_season(environment: dict[str, str], n_visits: int) -> str:
     """Return the costs of all nights, and of an override in the first one. Without a gather, the display settles."""
     with start_role("display", environment) as (display, client):
         first_ms, again_ms = (measure_cpu_ms(partial(open_totals, client), [display]) for _ in range(2))
         grade(client, open_night(client)[0])
         override_ms = measure_cpu_ms(partial(open_totals, client), [display])
+        require_totals(client, n_visits=n_visits, n_overridden=1)
     return f"first totals {first_ms:.0f} ms, again {again_ms:.0f} ms, after an override {override_ms:.0f} ms"
 
 
@@ -102,7 +118,7 @@ def main() -> None:
             import_nights(imported, next(iter(versions.values())), n_nights=n_nights, n_visits=n_visits)
             for version, environment in versions.items():
                 data = shutil.copytree(imported, f"{imported}_{version}")
-                costs = measure(environment | {"RAPID_DATA": data, "RAPID_CAMERA": "Small"})
+                costs = measure(environment | {"RAPID_DATA": data, "RAPID_CAMERA": "Small"}, n_nights * n_visits)
                 print(f"{version}, {n_nights} × {n_visits} visits: {costs}", flush=True)
 
 

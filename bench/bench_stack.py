@@ -10,6 +10,7 @@ import argparse
 import json
 import resource
 import subprocess
+import sys
 import tempfile
 import time
 from pathlib import Path
@@ -48,7 +49,13 @@ def run_warm(root: str, raw: Path, labels: str, **settings) -> tuple[float, floa
         frame = make_frame(RawInput(str(raw), raw.read_bytes()), camera=summit.CAMERA)[0]
         begin = time.process_time()
         payload.run(frame)
-    return sum(spent), time.process_time() - begin, frame.metrics
+    payload_s = time.process_time() - begin
+
+    if len(spent) != len(labels.split(",")):
+        sys.exit(f"The times mean little, because {len(spent)} tasks have run for {labels}.")
+    if labels == BOTH_TASK_LABELS and not frame.metrics.get("n_psf_stars"):
+        sys.exit("The times mean little, because the tasks have measured no PSF.")
+    return sum(spent), payload_s, frame.metrics
 
 
 def run_cold(root: str, labels: str) -> float:

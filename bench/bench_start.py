@@ -66,15 +66,16 @@ class HeadLogReader:
             with self._changed:
                 if entry.get("event") == "head leads":
                     self.leader_times_s.append(time.monotonic())
-                elif entry.get("event") == "exposure posted":
+                elif entry.get("event") == "exposure posted" and entry["n_queued"]:
                     self.enqueue_times_s.setdefault(entry["exposure_id"] % 100_000, time.monotonic())
                 self._changed.notify_all()
 
     def wait_for(self, seq_num: int) -> float:
-        """Return the monotonic time at which an exposure was enqueued, or infinity after the timeout."""
+        """Return the monotonic time at which an exposure was enqueued. Exit if it gets no job in time."""
         with self._changed:
-            self._changed.wait_for(lambda: seq_num in self.enqueue_times_s, TIMEOUT_S)
-        return self.enqueue_times_s.get(seq_num, float("inf"))
+            if not self._changed.wait_for(lambda: seq_num in self.enqueue_times_s, TIMEOUT_S):
+                sys.exit(f"The head has enqueued no job for exposure {seq_num} within {TIMEOUT_S:.0f} s.")
+        return self.enqueue_times_s[seq_num]
 
 
 class HeadStart(NamedTuple):

@@ -56,6 +56,12 @@ def timed(label, query, limit_s=None):
     return result
 
 
+def require_count(what: str, n_found: int, n_expected: int) -> None:
+    """Exit unless a query has returned as much as was written."""
+    if n_found != n_expected:
+        sys.exit(f"The time means little, because there are {n_found} {what} instead of {n_expected}.")
+
+
 @contextmanager
 def temporary_sqlite():
     with tempfile.TemporaryDirectory(prefix="rapid-trends-") as folder:
@@ -110,7 +116,7 @@ def run(name, open_database, args):
             lambda: store.history(camera.name, metric, detector=94, image_type=image_type),
             1,
         )
-        assert len(histories[0].exposures) == args.days * args.per_day, len(histories[0].exposures)
+        require_count("exposures in the history", len(histories[0].exposures), args.days * args.per_day)
         timed(
             "  the same as the display's JSON",
             lambda: [
@@ -124,11 +130,12 @@ def run(name, open_database, args):
             lambda: store.drift_map(camera.name, **selection),
             5,
         )
-        assert sum(len(amps) for amps in drift.amps.values()) == len(channels)
+        require_count("amplifiers in the drift map", sum(len(amps) for amps in drift.amps.values()), len(channels))
         timed(
             "  the same as the display's JSON", lambda: store.drift_map(camera.name, **selection).model_dump_json(), 5
         )
-        timed("list of all series", lambda: store.metrics(camera.name))
+        all_series = timed("list of all series", lambda: store.metrics(camera.name))
+        require_count("series in the list", len(all_series), len(metrics))
         trend_search = TrendSearch(results.engine)
         keys = store.keys(camera.name)
         last = FIRST_DAY + timedelta(days=args.days - 1)

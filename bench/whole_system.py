@@ -5,7 +5,7 @@ import os
 import sys
 import time
 from collections import Counter
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from contextlib import chdir, closing, contextmanager, suppress
 from dataclasses import dataclass
 from pathlib import Path
@@ -20,6 +20,7 @@ from rapid.definitions.exposure.naming import raw_key
 from rapid.definitions.pipeline.store import default_pipeline_registry
 from rapid.job_queue.client import JobQueue
 from rapid.job_queue.models import BatchKey, Event, EventKind
+from rapid.stores.results.models import CalibRecord, DetectorResult
 from rapid.stores.results.store import ResultsStore, open_results
 from rapid.system.settings import make_settings
 from rapid.system.supervisor import Supervisor
@@ -185,6 +186,35 @@ class System:
 
     def _count_disk_bytes(self) -> int:
         return sum(process.io_counters().read_bytes for _, process in list_processes(self.supervisor))
+
+
+def require_psfs(results: Iterable[DetectorResult], n_jobs: int) -> None:
+    """Exit unless this number of jobs have measured a PSF, because any other job does less work."""
+    if (n_measured := sum(bool(result.metrics.get("n_psf_stars")) for result in results)) < n_jobs:
+        sys.exit(f"Only {n_measured} of {n_jobs} jobs have measured a PSF. The times are not valid.")
+
+
+def require_full_work(system: System, exposure: StagedExposure, records: Iterable[CalibRecord]) -> None:
+    """Exit unless every CCD has a PSF and all these calibs were applied, because any other job does less work."""
+    results = system.results.results(exposure.planned.exposure_id)
+    require_psfs(results, len(exposure.paths))
+    applied = {calib_id for result in results for calib_id in result.provenance.calibs.values()}
+    if unused := sorted({record.calib_id for record in records} - applied):
+        sys.exit(f"{len(unused)} calibs were not applied, such as {unused[0]}. The times are not valid.")
+
+
+def require_judged_exposures(url: str, camera: str, n_exposures: int) -> None:
+    """Exit unless a results store has this number of complete exposures, each with a verdict on its stars."""
+    with closing(open_results(url)) as results:
+        judged = {
+            summary.exposure
+            for summary in results.summaries(camera, limit=None)
+            if summary.is_complete and summary.verdict and summary.metrics.get("psf_fwhm_arcsec_median")
+        }
+    if len(judged) != n_exposures:
+        sys.exit(
+            f"{len(judged)} of {n_exposures} exposures are complete, with a FWHM and a verdict. The times are not valid."
+        )
 
 
 @contextmanager
