@@ -18,10 +18,25 @@ from pathlib import Path
 sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 
 from bench.role_costs import RAPID, measure_cpu_ms, start_role
+from rapid.definitions.camera.store import load_camera
+from rapid.gather.settling.settler import Settler
 from rapid.job_queue.valkey import EmbeddedValkey
+from rapid.stores.products.store import open_products
+from rapid.stores.results.changes_schema import count_change
 from rapid.stores.results.features import exposure_features
-from rapid.stores.results.store import open_results
+from rapid.stores.results.store import ResultsStore, open_results
 from tests.support.season import fill_season
+
+
+def settle_nights(store: ResultsStore, folder: Path) -> None:
+    """Store the totals of all nights. Each is first counted as changed, which copying its rows has not done."""
+    days = store.list_days("LSSTCam")
+    for day_obs in days:
+        (summary,) = store.summaries("LSSTCam", day_obs=day_obs, limit=1)
+        with store.engine.begin() as connection:
+            count_change(connection, summary)
+    for _ in Settler(store, open_products(str(folder / "products")), load_camera("LSSTCam")).settle(days):
+        pass
 
 
 def main() -> None:
@@ -34,6 +49,7 @@ def main() -> None:
             fill_season(store, n_nights=options.nights, n_exposures=options.exposures)
             with store.engine.begin() as connection:  # Judging would take minutes, and is not what is measured.
                 connection.execute(exposure_features.delete())
+            settle_nights(store, Path(folder))
         environment = os.environ | {"RAPID_DATA": folder, "RAPID_CAMERA": "LSSTCam", "RAPID_REDIS_URL": valkey.url}
         run = partial(subprocess.run, env=environment, check=True, stdout=subprocess.DEVNULL)
         run([*RAPID, "night", "report", "all"])
@@ -43,6 +59,8 @@ def main() -> None:
             seasons = []
             cpu_ms = measure_cpu_ms(lambda: seasons.append(client.get("/api/targets").json()), [display])
         n_exposures = sum(row["n_exposures"] for row in seasons[0]["targets"])
+        if n_exposures != (n_stored := options.nights * options.exposures):
+            sys.exit(f"The times mean little, because the totals count {n_exposures} of {n_stored} exposures.")
         print(f"Targets and nights, with {n_exposures} exposures: {cpu_ms:.0f} ms")
 
 

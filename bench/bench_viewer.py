@@ -2,13 +2,15 @@
 
 Run: ``python bench/bench_viewer.py [--frames 120]``
 
-It uses a display in its own process and Chromium without a graphics card. One CCD of each type is processed, without
-calibs, and stands for the others; the display still makes each CCD's image separately. CPU times are given beside
-wall times, because only they mean something on a busy machine. The peer is astropy, which just decodes the same raw.
+It uses a display in its own process and Chromium without a graphics card. The CCDs that are opened are processed, without
+calibs, and one of each type stands for the others. CPU times are given beside wall times, because only they mean
+something on a busy machine. The peer is astropy, which just decodes the same raw.
 """
 
 import argparse
 import os
+import struct
+import sys
 import tempfile
 import time
 from collections.abc import Iterator
@@ -16,12 +18,13 @@ from contextlib import closing, contextmanager
 from pathlib import Path
 
 import httpx
+import numpy as np
 import psutil
 from astropy.io import fits
 from bench_display import start_display
 from bench_scroll import make_cpu_reader, print_frame_times
 from playwright.sync_api import Page, expect
-from sky_raws import make_sky_raw
+from sky_raws import SharedPixelRaws, make_science_block, make_sky_raw, plan_exposures
 
 from rapid.definitions.camera.store import load_camera
 from rapid.job_queue.valkey import EmbeddedValkey
@@ -30,6 +33,11 @@ from tests.support.display.real_exposure import RealExposure
 from tests.support.display.stage import Stage
 from tests.support.viewer.page_reading import find_viewer_centre, save_screenshot, wait_until_drawn
 from tests.support.waiting import wait_until
+
+OPENED_CCDS = (*range(4), *range(90, 99))
+"""The CCDs whose raws are opened. Each needs its own, because the display refuses a raw with another CCD's header."""
+MAX_SKY_DIFFERENCE = 0.1
+"""Allowed relative difference between the median of a tile and the sky of its whole CCD."""
 
 PAN_SCRIPT = """async ([frames, x, y]) => {
   const deltas = [];
@@ -65,12 +73,17 @@ GO_TO_VIEW_SCRIPT = """async (view) => {
 def process_exposure(stage: Stage, folder: Path) -> RealExposure:
     """Process and gather an exposure of all science and wavefront CCDs."""
     ccds = [item for item in stage.camera.detectors if item.purpose != "GUIDER"]
-    detector_by_sensor_type = {item.physical_type: item.id for item in [*ccds, stage.camera.by_id[94]]}
-    for number in detector_by_sensor_type.values():
+    # The first CCD of each type stands for the others, because the viewer reads the overscans from its raw.
+    detector_by_sensor_type = {item.physical_type: item.id for item in reversed(ccds)}
+    (planned,), raws = plan_exposures([make_science_block(1)]), SharedPixelRaws(OPENED_CCDS, 1)
+    for number in OPENED_CCDS:
+        (folder / f"{number}.fits").write_bytes(raws.make_raw(planned, number))
+    for number in set(detector_by_sensor_type.values()).difference(OPENED_CCDS):
         (folder / f"{number}.fits").write_bytes(make_sky_raw(number))
     exposure = RealExposure(stage, folder, raws=sorted(folder.glob("*.fits")))
     processed_raws = exposure.raws
     exposure.raws = {item.id: processed_raws[detector_by_sensor_type[item.physical_type]] for item in ccds}
+    exposure.raws |= processed_raws
     exposure.post()
     exposure.raws = processed_raws
     exposure.process()
@@ -102,6 +115,12 @@ def timed(label: str, page: Page, display: psutil.Process, *, n: int = 1) -> Ite
     )
 
 
+def go_to_view(page: Page, view: str, expected_note: str) -> None:
+    """Wait until a view is drawn, and exit unless the viewer describes it as expected."""
+    if (note := page.evaluate(GO_TO_VIEW_SCRIPT, view)) != expected_note:
+        sys.exit(f"The time means little, because the viewer shows {note!r} instead of {expected_note!r}.")
+
+
 def use_viewer(page: Page, url: str, display: psutil.Process, frames: int) -> None:
     def pan(label: str) -> None:
         middle, before = find_viewer_centre(wait_until_drawn(page)), page.url
@@ -125,7 +144,7 @@ def use_viewer(page: Page, url: str, display: psutil.Process, frames: int) -> No
         page.evaluate(CHANGE_SETTING_SCRIPT, "smooth=4")
     for label, x in (("the witness CCD", 0), ("another CCD", 4225), ("a third CCD", -4225)):
         with timed(f"{label}, full resolution", page, display):
-            assert page.evaluate(GO_TO_VIEW_SCRIPT, f"view={x},0,1.2") == "corrected, full resolution"
+            go_to_view(page, f"view={x},0,1.2", "no flat, full resolution")
     pan("full resolution")
     for key, label in (("r", "star"), ("m", "box"), ("j", "cut with fit"), ("e", "contours")):
         with timed(label, wait_until_drawn(page), display):
@@ -135,10 +154,7 @@ def use_viewer(page: Page, url: str, display: psutil.Process, frames: int) -> No
         with timed(setting, wait_until_drawn(page), display):
             page.evaluate(CHANGE_SETTING_SCRIPT, setting)
     with timed("a CCD with overscans", page, display):
-        assert (
-            page.evaluate(GO_TO_VIEW_SCRIPT, "view=0,0,0.3&correction=untrimmed")
-            == "raw with overscans, binned 4 \u00d7 4"
-        )
+        go_to_view(page, "view=0,0,0.3&correction=untrimmed", "raw with overscans, binned 4 \u00d7 4")
     save_screenshot(page, "lsstcam_overscans")
     page.evaluate(
         GO_TO_VIEW_SCRIPT, "view=0,0,0.86&large=1"
@@ -155,6 +171,16 @@ def use_viewer(page: Page, url: str, display: psutil.Process, frames: int) -> No
             page.evaluate(CHANGE_SETTING_SCRIPT, setting)
     page.evaluate("location.hash = 'sensors=wavefront'")
     save_screenshot(page, "wavefront")
+
+
+def require_sky(tile_url: str, sky_e: float) -> None:
+    """Exit unless a tile of a corrected image has the sky that the worker has measured."""
+    tile = httpx.get(tile_url, timeout=300).raise_for_status().content
+    n_columns, n_rows = struct.unpack_from("<HH", tile)
+    byte_planes = np.frombuffer(tile, np.uint8, 4 * n_columns * n_rows, offset=4).reshape(4, -1)
+    median_e = np.nanmedian(np.ascontiguousarray(byte_planes.T).view("<f4"))
+    if not np.isclose(median_e, sky_e, rtol=MAX_SKY_DIFFERENCE):
+        sys.exit(f"The times mean little, because a tile has a sky of {median_e:.0f} electrons instead of {sky_e:.0f}.")
 
 
 def peak_mb(process: psutil.Process) -> float:
@@ -204,6 +230,8 @@ def main() -> None:
             print(
                 f"disk {disk:.0f} of 420 MB; peak memory, display + image process: {peaks} MB; load {os.getloadavg()[0]:.1f}"
             )
+            (witness,) = stage.results.results(exposure.exposure_id, detector=94)
+            require_sky(f"{ccds}/94/values/4/0/0?correction=post_isr", witness.metrics["sky_level_e"])
         finally:
             process.terminate()
             process.wait(60)
