@@ -44,7 +44,7 @@ def fill_season(store: ResultsStore, *, n_nights: int, n_exposures: int = 1000, 
             record_to_row(schema.exposure_summary, make_summary(n, metrics=metrics), newest=True) for n in numbers
         ],
         schema.detector_result: [
-            record_to_row(schema.detector_result, make_result(n), calib_trials=None) for n in numbers
+            record_to_row(schema.detector_result, make_result(n), calib_trials={}) for n in numbers
         ],
         exposure_features: [
             batch | FIELD | {"exposure": first + n, "dec_deg": -90 * n / n_exposures, "depth_mmag": n} for n in numbers
