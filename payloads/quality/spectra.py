@@ -26,6 +26,8 @@ MIN_LINE_SIGMA, MIN_EXPLAINED = 10.0, 0.7
 """Minimum height of a line in units of a cell's noise, and the fraction of the fine structure that lines must explain."""
 MIN_UNEVENNESS, MAX_TRAILS = 1.2, 4
 """Ratio of the bright to the faint parts of a line below which it is even, and the number of even lines that may be trails."""
+MIN_ELONGATION = 4.0
+"""Minimum length of the lines relative to their width. In a narrow window, a single star crosses many bands."""
 MIN_KURTOSIS = 3.0
 """Minimum kurtosis of the profile across the lines. Lines are few and unequal; the bands of interference have 1.5."""
 
@@ -36,8 +38,11 @@ def _straighten(bands: NDArray[np.float32]) -> NDArray[np.float32]:
     return np.asarray(shifted[np.argmax(shifted @ bands.mean(axis=0), axis=0), np.arange(len(bands))])
 
 
-def _has_spectral_lines(cells: NDArray[np.float32]) -> bool:
-    """Return whether an image consists of the lines of a spectrograph that run along its columns."""
+def _has_spectral_lines(cells: NDArray[np.float32], *, aspect_ratio: float) -> bool:
+    """Return whether an image consists of the lines of a spectrograph that run along its columns.
+
+    The ``aspect_ratio`` is the height of a cell relative to its width.
+    """
     detail = cells - cv2.GaussianBlur(cells, (0, 0), 6.0, borderType=cv2.BORDER_REPLICATE)
     noise = MAD_TO_SIGMA * median(np.abs(detail[4:] - detail[:-4]).ravel()) / math.sqrt(2.0)
     along, across = np.gradient(cv2.blur(detail, (3, 3)))
@@ -58,6 +63,11 @@ def _has_spectral_lines(cells: NDArray[np.float32]) -> bool:
         return False
     is_line = profiles[0] * np.sign(profiles[0, np.argmax(profile)]) > 0.2 * profile.max()
     n_lines = np.count_nonzero(is_line[1:] & ~is_line[:-1])
+    length_cells, width_cells = len(lit) * SIDE_CELLS / N_BANDS, np.count_nonzero(is_line) / max(n_lines, 1)
+    if aspect_ratio * length_cells < MIN_ELONGATION * width_cells:
+        return False
+    if n_lines == 1 and aspect_ratio < 1.0 / MIN_ELONGATION:
+        return False  # One line across a narrow window is a bad column. A single trace runs along the window.
     mean_profile = bands.mean(axis=0)
     if n_lines == 1 and -mean_profile.min() > mean_profile.max():
         return False  # One dark line is the slit in a slit viewer, or a wire.
@@ -77,4 +87,7 @@ def looks_like_spectrum(image: NDArray[np.float32]) -> bool:
     margin = math.ceil(EDGE_FRACTION * min(filtered.shape))
     filtered = filtered[margin:-margin, margin:-margin]
     cells = np.asarray(cv2.resize(filtered, (SIDE_CELLS, SIDE_CELLS), interpolation=cv2.INTER_AREA), dtype=np.float32)
-    return _has_spectral_lines(cells) or _has_spectral_lines(np.ascontiguousarray(cells.T))
+    aspect_ratio = filtered.shape[0] / filtered.shape[1]
+    if _has_spectral_lines(cells, aspect_ratio=aspect_ratio):
+        return True
+    return _has_spectral_lines(np.ascontiguousarray(cells.T), aspect_ratio=1.0 / aspect_ratio)

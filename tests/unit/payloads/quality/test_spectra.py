@@ -22,3 +22,17 @@ def test_one_line_on_a_lit_field_is_a_spectrum_only_if_it_is_bright(contrast, is
     y, x = np.mgrid[-1:1:500j, :500]
     line = np.exp(-0.5 * ((x - 250) / 3.0) ** 2) * (1.0 - 0.6 * y**2)
     assert looks_like_spectrum(add_noise(2000.0 * (1.0 + contrast * line))) is is_spectrum
+
+
+@pytest.mark.parametrize("sigma_px", [4.0, 5.0, 6.0])
+def test_a_wide_star_in_a_narrow_window_is_no_spectrum(sigma_px):
+    y, x = np.mgrid[:64, :521]
+    star = np.exp(-0.5 * ((x - 200) ** 2 + (y - 30) ** 2) / sigma_px**2)
+    assert not looks_like_spectrum(add_noise(5000.0 * star))
+
+
+@pytest.mark.parametrize(("shape", "is_spectrum"), [((64, 521), False), ((521, 64), True)], ids=["across", "along"])
+def test_one_line_in_a_narrow_window_is_a_spectrum_only_if_it_runs_along_it(shape, is_spectrum):
+    y, x = np.mgrid[-1 : 1 : shape[0] * 1j, : shape[1]]
+    line = np.exp(-0.5 * ((x - 40) / 2.0) ** 2) * (1.0 - 0.6 * y**2)
+    assert looks_like_spectrum(add_noise(2000.0 * line)) is is_spectrum
