@@ -34,6 +34,7 @@ from rapid.stores.results.models import (
     Scalar,
 )
 from rapid.stores.results.provenance import format_detector_ranges
+from rapid.stores.results.raw_contents import EnqueuedRawStore
 from rapid.stores.results.store import ResultsStore
 
 log = structlog.get_logger()
@@ -136,6 +137,15 @@ class BatchTracker:
         )
         return StoredBatch({row.detector: row for row in rows}, await self.summary(key))
 
+    async def drop_replaced(self, key: BatchKey, stored: StoredBatch) -> StoredBatch:
+        """Return a batch without the results of raws that have been replaced. Redis must not count these as done."""
+        if key.run != PROMPT or not stored.results:
+            return stored
+        record = await asyncio.to_thread(EnqueuedRawStore(self.results.engine).get, self.camera.name, key.exposure_id)
+        is_current = record.changes.is_of_current_raw
+        current = {detector: result for detector, result in stored.results.items() if is_current(result)}
+        return StoredBatch(current, stored.summary)
+
     async def excluded_at(self, begin_tai: datetime | None) -> ExcludedComponents:
         """Return the detectors and amps that are excluded for an exposure, by its start [TAI, as in its header]."""
         return await asyncio.to_thread(self._exclusions.find_excluded, self.camera, begin_tai)
@@ -203,7 +213,8 @@ class BatchTracker:
         assert summary is not None  # noqa: S101 - a batch without a summary is enqueued when its raws are found
 
         raws = drop_keys(raws, stored.set_aside)
-        unchanged_detectors = stored.results.keys() - raws.keys() - stored.set_aside
+        current = await self.drop_replaced(key, stored)
+        unchanged_detectors = current.results.keys() - raws.keys() - stored.set_aside
         reasons_by_state: dict[DetectorState, dict[int, str]] = {}
         for detector, status in summary.detectors.items():
             if detector not in unchanged_detectors | raws.keys() and status.state not in UNSETTLED:

@@ -47,6 +47,7 @@ async def watch_for_lost_writes(batches: BatchTracker) -> None:
 async def _restore(batches: BatchTracker, key: BatchKey, *, has_missing_raws: bool) -> bool:
     """Give Redis the stored results and the version of a batch. Return False if a summary is in the way."""
     stored = await batches.load_stored(key) if has_missing_raws else StoredBatch({}, await batches.summary(key))
+    stored = await batches.drop_replaced(key, stored)
     if not stored.results and stored.summary is None:
         return True
     n_finished = stored.summary.n_finished if stored.summary else 0
