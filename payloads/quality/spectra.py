@@ -62,7 +62,7 @@ def _has_spectral_lines(cells: NDArray[np.float32], *, aspect_ratio: float) -> b
     if len(lit) < N_BANDS // 4 or len(profile) * np.sum(profile**4) < MIN_KURTOSIS:
         return False
     is_line = profiles[0] * np.sign(profiles[0, np.argmax(profile)]) > 0.2 * profile.max()
-    n_lines = np.count_nonzero(is_line[1:] & ~is_line[:-1])
+    n_lines = int(np.count_nonzero(is_line[1:] & ~is_line[:-1]))
     length_cells, width_cells = len(lit) * SIDE_CELLS / N_BANDS, np.count_nonzero(is_line) / max(n_lines, 1)
     if aspect_ratio * length_cells < MIN_ELONGATION * width_cells:
         return False
