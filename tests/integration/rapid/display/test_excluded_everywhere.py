@@ -6,7 +6,7 @@ import httpx
 import pytest
 from playwright.sync_api import expect
 
-from tests.support.display.stage import DAY_OBS
+from tests.support.display.stage import DAY_OBS, wait_until_caught_up
 from tests.support.waiting import TIMEOUT_S
 
 pytestmark = pytest.mark.browser
@@ -28,6 +28,7 @@ def take_with_exclusions(stage):
 
 def test_an_exposure_with_excluded_detectors_is_complete_everywhere(open_page, stage, url):
     take_with_exclusions(stage)
+    wait_until_caught_up(url, stage)
     row = httpx.get(f"{url}/api/exposures/{EXPOSURE}", timeout=TIMEOUT_S).json()["row"]
     assert (row["state"], row["n_finished"], row["n_expected"]) == ("complete", 8, 8)
     assert (row["missing"], row["n_excluded"], row["n_excluded_amps"]) == ([], 1, 1)

@@ -11,7 +11,7 @@ from rapid.coordination.publishing.status import DestinationStatus, PublishStatu
 from rapid.coordination.publishing.store import put_sent, put_status
 from rapid.stores.nightlog.models import Flag
 from rapid.stores.nightlog.store import NightLog
-from tests.support.display.stage import DAY_OBS, sky_metrics
+from tests.support.display.stage import DAY_OBS, sky_metrics, wait_until_caught_up
 from tests.support.waiting import TIMEOUT_S, wait_until
 
 EXPOSURE = DAY_OBS * 100_000 + 1
@@ -82,6 +82,7 @@ def test_the_gantt_has_bars_for_plots_and_publishing(open_page, stage, url):
         destination="rubintv", exposure=EXPOSURE, pipeline="quicklook", version=1, begin_ms=ms + 10, end_ms=ms + 400
     )
     stage.job_queue.connection.run(put_sent(stage.job_queue.prefix, DAY_OBS, [row]))
+    wait_until_caught_up(url, stage)
     lanes = httpx.get(f"{url}/api/exposures/{EXPOSURE}/timeline", timeout=TIMEOUT_S).raise_for_status().json()["lanes"]
     bars = [bar for lane in lanes if lane["name"] == "gather quicklook v1" for bar in lane["bars"]]
     assert [bar["kind"] for bar in bars] == ["gather", "plots", "publish"]
@@ -170,6 +171,7 @@ def test_a_nights_csv_has_the_flags_of_its_log(stage, url):
     log.write(
         stage.camera.name, DAY_OBS, author="ann", now=WHEN, text="a satellite", exposure_id=EXPOSURE, flag=Flag.JUNK
     )
+    wait_until_caught_up(url, stage)
     text = httpx.get(f"{url}/api/nights/{DAY_OBS}/csv", timeout=TIMEOUT_S).raise_for_status().text
     header, line = text.splitlines()
     actual = dict(zip(header.split(","), line.split(","), strict=True))
