@@ -1,6 +1,7 @@
 """Compute the start and end of the night at a site from the sun's altitude, to a few seconds."""
 
 from datetime import UTC, datetime, timedelta
+from functools import lru_cache
 from itertools import pairwise
 
 from rapid.definitions.exposure.ids import day_obs_to_datetime
@@ -34,6 +35,7 @@ def sun_altitude_deg(moment: datetime, *, latitude_deg: float, longitude_deg: fl
     return Site(latitude_deg, longitude_deg).sun_altitude_deg(moment.astimezone(UTC))
 
 
+@lru_cache(maxsize=64)
 def find_night_limits(
     day_obs: int, *, latitude_deg: float, longitude_deg: float, altitude_deg: float = NAUTICAL_TWILIGHT_DEG
 ) -> tuple[datetime, datetime] | None:

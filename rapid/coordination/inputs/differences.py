@@ -96,9 +96,7 @@ class StoredInputs:
     @cached_property
     def results(self) -> dict[int, DetectorResult]:
         """All stored results by detector, also those that an exclusion has set aside."""
-        key = self.key
-        found = self._store.results(key.exposure_id, camera=self._camera.name, run=key.run, pipeline=key.pipeline)
-        return {result.detector: result for result in found}
+        return {result.detector: result for result in self._store.read_all_results(self.summary)}
 
     @cached_property
     def excluded(self) -> ExcludedComponents | None:

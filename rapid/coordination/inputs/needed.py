@@ -103,9 +103,7 @@ class Neighbourhood:
         """Return the results that count in an exposure's summaries, or only that of one detector."""
         found: dict[int, DetectorResult] = {}
         for summary in self._list_main(exposure):
-            results = self._store.results(
-                exposure, camera=summary.camera, run=summary.run, pipeline=summary.pipeline, detector=only
-            )
+            results = self._store.read_all_results(summary, None if only is None else [only])
             counted = summary.finished
             found |= {result.detector: result for result in results if result.detector in counted}
         return found

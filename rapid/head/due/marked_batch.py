@@ -17,6 +17,7 @@ from rapid.head.due.attempts import Attempts
 from rapid.job_queue.models import PROMPT, BatchKey
 from rapid.stores.calibs.chooser import CalibChooser
 from rapid.stores.results.due_jobs import DueJobStore, DueMark, DueReason
+from rapid.stores.results.recent_results import RecentResults
 from rapid.stores.results.store import ResultsStore
 
 
@@ -90,7 +91,9 @@ class MarkedBatchReader:
     """Compares the marked batches of one camera."""
 
     def __init__(self, results: ResultsStore, camera: Camera, registry: PipelineRegistry) -> None:
-        self._results, self._camera, self._registry = results, camera, registry
+        # A batch is compared several times until it is current, and once more as the neighbour of the next one.
+        self._results = RecentResults(results.engine)
+        self._camera, self._registry = camera, registry
         self._marks = DueJobStore(results.engine)
         self._chooser = CalibChooser(results)
 

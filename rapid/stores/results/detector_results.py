@@ -154,10 +154,16 @@ class DetectorResultStore(SqlStore):
         given = drop_none(values)
         return read_results(self._fetch(_select_results(*given, visible=self._visible_results), given))
 
+    def read_all_results(
+        self, summary: ExposureSummary, detectors: Iterable[int] | None = None
+    ) -> list[DetectorResult]:
+        """Return the results of a summary's batch, or of some of its detectors, whether or not the summary counts them."""
+        return self._read_batch(identify_batch(summary), detectors)
+
     def results_of(self, summary: ExposureSummary) -> list[DetectorResult]:
         """Return the detector results of a summary's batch, except those of detectors that were excluded afterwards."""
         set_aside = summary.set_aside
-        return [result for result in self._read_batch(identify_batch(summary)) if result.detector not in set_aside]
+        return [result for result in self.read_all_results(summary) if result.detector not in set_aside]
 
     def read_metric(self, summary: ExposureSummary, metric: str) -> dict[int, Any]:
         """Return one metric of a summary's batch by detector. The database extracts it, so no result is decoded."""

@@ -1,7 +1,7 @@
 """A results store that decodes each recent result only once.
 
 Decoding the results of a focal plane takes ten times as long as fetching them. A gather needs them for the verdict, for
-the mosaics, and as the reference of later exposures.
+the mosaics, and as the reference of later exposures. The head needs them for each comparison of their inputs.
 """
 
 import threading

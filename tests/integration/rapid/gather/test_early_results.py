@@ -1,4 +1,4 @@
-"""The gather decodes each result once, while the results arrive, and never uses one that is out of date."""
+"""The gather and the head decode each result once, and never use one that is out of date."""
 
 from contextlib import closing
 
@@ -6,7 +6,10 @@ import pytest
 import sqlalchemy as sa
 
 from rapid.base.runtime.tasks import background_tasks
+from rapid.definitions.camera.store import load_camera
+from rapid.definitions.pipeline.store import default_pipeline_registry
 from rapid.gather.early_results import MIN_RESULTS_PER_READ, decode_arriving_results
+from rapid.head.due.marked_batch import MarkedBatchReader
 from rapid.job_queue.client import AsyncJobQueue
 from rapid.job_queue.models import BatchKey, BatchSpec, WorkerSpec
 from rapid.job_queue.valkey import EmbeddedValkey
@@ -50,6 +53,20 @@ def test_a_result_is_decoded_again_only_if_its_row_has_changed(results, decoded)
     decoded.clear()
     assert recent.results_of(summary) == results.results_of(summary)
     assert decoded == [1, 2, 3, 5]
+
+
+def test_the_head_decodes_a_result_once_however_often_it_compares_its_inputs(results, decoded):
+    summary = make_summary()
+    results.put_summary(summary)
+    for detector in range(3):
+        results.put_result(make_result(1, detector))
+    key = BatchKey(exposure_id=summary.exposure, pipeline=summary.pipeline)
+    reader = MarkedBatchReader(results, load_camera(summary.camera), default_pipeline_registry())
+
+    assert [*reader.read(key, []).stored.results] == [0, 1, 2]
+    results.put_result(make_result(1, 1, metrics={"n_stars": 3}))
+    assert reader.read(key, []).stored.results[1].metrics == {"n_stars": 3}
+    assert decoded == [0, 1, 2, 1]
 
 
 def test_only_the_results_that_were_used_last_are_kept(results, decoded):
