@@ -23,11 +23,11 @@ from rapid.job_queue.client import AsyncJobQueue
 from rapid.job_queue.valkey import EmbeddedValkey
 from rapid.outside.arrival.decide import SettleTimes
 from rapid.outside.arrival.directory import DirectorySource
+from rapid.outside.arrival.inspect_raw import inspect_raw
 from rapid.rubin.butler import records
 from rapid.rubin.butler.repository import RepositorySettings, day_span, exposure_span, open_repository
 from rapid.rubin.butler.uris import to_butler
 from rapid.rubin.ingest.butler_writer import ButlerWriter
-from rapid.rubin.ingest.inspect_raw import inspect_raw
 from rapid.rubin.ingest.role import IngestBatchSettings, Ingester
 from tests.support.raws import make_raw, raw_name
 

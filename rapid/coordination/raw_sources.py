@@ -35,11 +35,19 @@ class RawsLocation(ABC):
 
     @abstractmethod
     def open_source(self, job_queue: "AsyncJobQueue") -> "RawSource":
-        """Return what tells the head of each new raw. The connection to Redis is its own, so it may block on that."""
+        """Return what tells the head of each new raw. The connection to Redis is its own, so it may block on that.
+
+        Its asynchronous generator ``arrivals()`` yields the messages of `rapid.outside.arrival.inspect_raw.read_arrivals`,
+        first for the existing raws, newest first, and then for each new one. Every call starts from the beginning. Its
+        method ``read_header(uri)`` is that of the listing.
+        """
 
     @abstractmethod
     def open_listing(self) -> "Listing":
-        """Return what lists the raws of a night or an exposure, for requests and campaigns."""
+        """Return what lists the raws of a night or an exposure, for requests and campaigns.
+
+        It is a `rapid.outside.arrival.listing.RawListing`, or has the same methods.
+        """
 
 
 def find_location(url: str, camera: "Camera", settings: Mapping[str, Any]) -> RawsLocation | None:

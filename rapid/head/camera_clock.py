@@ -73,10 +73,9 @@ class _Arrival:
 
 
 def get_modification_time(version: RawVersion | None) -> datetime | None:
-    """Return when a file was written; None for an object in a bucket, which has an ETag of 32 characters or more."""
-    if version is None or not version.mtime_or_etag.isdecimal() or len(version.mtime_or_etag) > 19:
-        return None
-    return datetime.fromtimestamp(int(version.mtime_or_etag) / 1e9, UTC)
+    """Return when a file was written; None if that is unknown, as for an object in a bucket."""
+    modified_ns = version.modified_ns if version else None
+    return None if modified_ns is None else datetime.fromtimestamp(modified_ns / 1e9, UTC)
 
 
 class CameraClock:

@@ -6,7 +6,7 @@ from typing import Protocol
 
 from rapid.coordination.publishing.status import DestinationStatus
 
-__all__ = ["Mirror"]
+__all__ = ["DestinationStatus", "Mirror"]
 
 
 class RowSink(Protocol):

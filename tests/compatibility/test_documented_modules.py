@@ -71,6 +71,8 @@ CALLS = {
     "rapid.publish.destinations": lambda m: is_refused(m.Mirror, TypeError),
     "rapid.coordination.raw_sources": lambda m: m.find_location("/raws", None, {}) is None,
     "rapid.coordination.requests.request_lists": lambda m: isinstance(m.load_request_lists()["GROUP"], m.RequestList),
+    "rapid.outside.arrival.inspect_raw": lambda m: m.read_arrivals(__file__, None)[0].code == "raw_not_fits",
+    "rapid.outside.arrival.listing": lambda m: m.ExposureRaws().raws == {},
     "rapid.display.plugin_routes": lambda m: "access" in m.RouteContext.__annotations__,
     "rapid.publish.delivery": lambda m: m.ResultsDestination().run == "prompt",
     "rapid.base.runtime.plugins": lambda m: "isr" in m.list_entry_points(m.PAYLOADS),

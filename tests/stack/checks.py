@@ -28,13 +28,13 @@ from payloads.plugin import Frame
 from payloads.quality.payload import ImageQuality
 from rapid.client import RapidClient
 from rapid.errors import PayloadError
+from rapid.outside.arrival.inspect_raw import inspect_raw
 from rapid.publish.messages import OutboxMessage
 from rapid.rubin.active_optics.destination import ActiveOpticsDestination
 from rapid.rubin.butler.certified_calibs import KINDS, find_certified, read_image
 from rapid.rubin.butler.output import OutputDataset, ResultDatasets
 from rapid.rubin.butler.raws import IngestResult, RawDatasets, RawToIngest
 from rapid.rubin.butler.repository import RepositorySettings, open_repository
-from rapid.rubin.ingest.inspect_raw import inspect_raw
 from rapid.stores.products.directory import DirectoryStore
 from rapid.stores.results.models import ExposureSummary
 from rapid.worker.run import RawInput, make_frame

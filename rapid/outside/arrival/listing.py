@@ -29,6 +29,8 @@ from rapid.outside.arrival.source import open_source
 from rapid.stores.products.s3 import is_s3_uri, parse_store_url, s3_errors
 from rapid.stores.products.store import url_to_path
 
+__all__ = ["ExposureRaws", "RawListing"]
+
 MAX_FOLDER_DEPTH = 3
 """Maximum number of folder levels between the store's root and the day folders. LSSTCam/20261120/... has one."""
 
@@ -69,7 +71,7 @@ class RawListing:
     Parameters
     ----------
     url
-        As for `open_source`.
+        A folder or a bucket, as in the setting ``raws``.
     read_enqueued_raws
         Returns the enqueued raws of a night, with the sequence numbers that they were assigned (see `SequenceNumberAssigner`).
     """

@@ -94,7 +94,8 @@ class RawVersion:
     Attributes
     ----------
     mtime_or_etag
-        The modification time of a file, or the ETag of an object. It changes with the content.
+        The modification time of a file, or the ETag of an object. It changes with the content. A source that knows
+        neither gives the size.
     fingerprint_text
         The file's `Fingerprint` as text; empty for an object in a bucket. Unlike ``mtime_or_etag``, it stays the same if
         identical content is written again.
@@ -104,6 +105,12 @@ class RawVersion:
     size_bytes: int
     mtime_or_etag: str
     fingerprint_text: str = ""
+
+    @property
+    def modified_ns(self) -> int | None:
+        """Its modification time since 1970; None if that is unknown. An ETag has at least 32 characters."""
+        tag = self.mtime_or_etag
+        return int(tag) if tag.isdecimal() and len(tag) <= 19 and tag != str(self.size_bytes) else None
 
     @property
     def fingerprint(self) -> Fingerprint | None:

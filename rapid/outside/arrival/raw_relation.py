@@ -69,8 +69,7 @@ def compare_raws(current: RawVersion, previous: RawVersion | None) -> RawRelatio
         return RawRelation.REPLACEMENT
     if has_same_size and not (current.fingerprint_text and previous.fingerprint_text):
         return RawRelation.DUPLICATE  # Another upload of the same content has another ETag.
-    is_older = _is_older(current.mtime_or_etag, previous.mtime_or_etag)
-    return RawRelation.SUPERSEDED if is_older else RawRelation.REPLACEMENT
+    return RawRelation.SUPERSEDED if _is_older(current, previous) else RawRelation.REPLACEMENT
 
 
 def restore_version(stored: StoredRawVersion, similar_uri: str, *, default_uri: str = "") -> RawVersion:
@@ -122,10 +121,8 @@ def is_compressed_copy(compressed: RawVersion, plain: RawVersion) -> bool:
         if original.begin:
             return is_same_start(copy.start, original.start)
     is_beside = uncompressed_uri(compressed.uri) == plain.uri
-    return is_beside and not _is_older(compressed.mtime_or_etag, plain.mtime_or_etag)
+    return is_beside and not _is_older(compressed, plain)
 
 
-def _is_older(mtime_or_etag: str, other_mtime_or_etag: str) -> bool:
-    # Each is a modification time in nanoseconds (19 digits) or an ETag (32 characters or more). ETags have no order.
-    are_times = all(tag.isdecimal() and len(tag) < 30 for tag in (mtime_or_etag, other_mtime_or_etag))
-    return are_times and int(mtime_or_etag) < int(other_mtime_or_etag)
+def _is_older(version: RawVersion, other: RawVersion) -> bool:
+    return version.modified_ns is not None and other.modified_ns is not None and version.modified_ns < other.modified_ns

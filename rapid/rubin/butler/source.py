@@ -17,15 +17,14 @@ from rapid.base.runtime.iterables import drop_repeats
 from rapid.base.runtime.numbers import clamp
 from rapid.base.runtime.outage import Outage
 from rapid.definitions.camera.models import Camera
-from rapid.errors import ConfigurationError, NotFoundError, RapidError, RawError, StoreError
+from rapid.errors import ConfigurationError, NotFoundError, RapidError, StoreError
 from rapid.ingest import store
 from rapid.job_queue.client import AsyncJobQueue
-from rapid.outside.arrival.messages import make_arrival, make_quarantine
-from rapid.outside.arrival.models import Arrival, RawHeader, RawVersion
+from rapid.outside.arrival.inspect_raw import inspect_raw, read_arrivals
+from rapid.outside.arrival.models import Arrival, RawHeader
 from rapid.rubin.butler.lazy_import import close_butler, daf_butler
 from rapid.rubin.butler.raws import find_raws, read_uris
 from rapid.rubin.butler.repository import convert_transient_errors, open_reader
-from rapid.rubin.ingest.inspect_raw import inspect_raw
 
 log = structlog.get_logger()
 
@@ -151,26 +150,21 @@ class ButlerSource:
         unreadable_uris: list[str] = []
         for begin in range(0, len(uris), 500):
             chunk = uris[begin : begin + 500]
-            outcomes = await asyncio.gather(
-                *(loop.run_in_executor(header_pool, self._read_arrival, uri) for uri in chunk)
-            )
-            arrivals += [outcome for outcome in outcomes if outcome is not None and not isinstance(outcome, str)]
-            unreadable_uris += [outcome for outcome in outcomes if isinstance(outcome, str)]
+            outcomes = await asyncio.gather(*(loop.run_in_executor(header_pool, self._read_file, uri) for uri in chunk))
+            arrivals += [arrival for outcome in outcomes for arrival in outcome or ()]
+            unreadable_uris += [uri for uri, outcome in zip(chunk, outcomes, strict=True) if outcome is None]
         return arrivals, unreadable_uris
 
-    def _read_arrival(self, uri: str) -> Arrival | str | None:
-        """Return the raw's arrival, its URI if the server does not respond, or None if there is nothing to report."""
+    def _read_file(self, uri: str) -> list[Arrival] | None:
+        """Return the arrivals of a file, or None if its server does not respond."""
         try:
-            header, size = inspect_raw(uri, self._camera)
-        except RawError as error:
-            return make_quarantine(uri, error, None)
+            return read_arrivals(uri, self._camera)
         except NotFoundError:
             log.warning("a raw listed in the repository no longer exists", uri=uri)
-            return None
+            return []
         except StoreError as error:
             log.info("a raw of the repository cannot be read at present", uri=uri, error=error.message)
-            return uri
-        return make_arrival(header, RawVersion(uri, size, str(size)))
+            return None
 
     def _query(self, exposures: Iterable[int] | None) -> list[str]:
         """Return the URIs of raws, of some exposures or of the newest days, newest exposure first."""

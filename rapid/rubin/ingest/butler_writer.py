@@ -13,11 +13,11 @@ from rapid.definitions.camera.models import Camera
 from rapid.errors import NotFoundError, PayloadError, RapidError, Retry, StoreError, WrongCameraError
 from rapid.ingest.files import FileHandler, FileRule, FoundFile, fill_template, find_rule, is_day_obs, load_handler
 from rapid.ingest.models import FinalState, IngestItem
+from rapid.outside.arrival.inspect_raw import inspect_raw, read_size
 from rapid.rubin.butler.files import PlainFile, ingest_file
 from rapid.rubin.butler.raws import IngestResult, RawDatasets, RawToIngest, TransferMode
 from rapid.rubin.butler.repository import Repository
 from rapid.rubin.ingest.decide import IngestFailureKind
-from rapid.rubin.ingest.inspect_raw import inspect_raw, read_size
 
 log = structlog.get_logger()
 

@@ -6,15 +6,17 @@ import re
 import shutil
 import subprocess
 import sys
-from contextlib import closing, contextmanager
+from contextlib import ExitStack, closing, contextmanager
 from pathlib import Path
 
 import httpx
 import pytest
+import redis
 
 from rapid.coordination.publishing.store import get_status
 from rapid.job_queue.client import JobQueue
 from rapid.stores.results.store import open_results
+from tests.support.night import adopt_small_camera, make_plan, take_all
 from tests.support.paths import ROOT
 from tests.support.records import make_summary
 from tests.support.simple_verdicts import judge_metrics
@@ -25,7 +27,9 @@ EXAMPLE = "\n".join(re.findall(r"```python\n(.*?)```", (ROOT / "docs/howto/adapt
 RAPID = (sys.executable, "-P", "-c", "from rapid.cli import main; main()")
 
 OTHERS = """
-from rapid.publish.destinations import Mirror
+import asyncio
+
+from rapid.publish.destinations import DestinationStatus, Mirror
 from rapid.system.adapters import Adapter, SettingsGroup
 
 class Clash(Adapter):
@@ -55,6 +59,37 @@ class BrokenMirror(Mirror):
 
 class Undecided(Adapter):
     is_configured = property(lambda self: 1 / 0)
+
+class Counting(Adapter):
+    duty, is_guarded = "grade_files", False
+
+    def make_mirrors(self, context):
+        return [CountingMirror(context)]
+
+class CountingMirror(Mirror):
+    name, n_sent = "counting", 0
+
+    def __init__(self, context):
+        super().__init__()
+        self.context = context
+
+    @property
+    def status(self):
+        return DestinationStatus(name=self.name, n_sent=self.n_sent)
+
+    async def run(self, stop):
+        self.n_sent = len(self.context.results.nights(self.context.camera.name))
+        self.ready.set()
+        await stop.wait()
+
+    async def catch_up(self):
+        await asyncio.Event().wait()
+
+    async def drain(self, timeout_s):
+        return True
+
+    async def list_pending(self):
+        return []
 
 def greet(name: str):
     "Greet somebody."
@@ -112,6 +147,45 @@ def test_shadow_mode_leaves_out_the_destinations_without_their_duty(tmp_path, de
     environment = install(tmp_path, "", example=EXAMPLE.replace('duty = "grade_files"', declaration))
     with publishing(tmp_path, environment | {"RAPID_SHADOW": "true", "RAPID_DUTIES": "metrics,consdb"}) as names:
         assert names == []
+
+
+def test_a_mirror_and_a_destination_work_without_the_guard(tmp_path):
+    example = EXAMPLE.replace('duty = "grade_files"', 'duty, is_guarded = "grade_files", False')
+    with publishing(tmp_path, install(tmp_path, "counting = others:Counting\n", example=example)) as names:
+        assert names == ["counting", "grade_files"]
+        wait_until((tmp_path / "grades" / "2026112000007.txt").exists)
+
+
+def test_the_source_and_the_list_of_requests_of_the_manual(tmp_path, monkeypatch):
+    entries = "[rapid.sources]\nmarked = grade_files:MarkedRaws\n[rapid.request_lists]\nagain = grade_files:LISTS\n"
+    adopt_small_camera(tmp_path, monkeypatch, only="R22_S11")
+    environment, raws = install(tmp_path, entries), tmp_path / "raws"
+    plan = make_plan([{"kind": "science", "n": 2, "physical_filter": "r_57"}])
+    _, marked = take_all(plan, raws)
+    (raws / "damaged.fits").write_text("no image")
+    (raws / "damaged.fits.done").touch()
+
+    with (
+        serve_valkey(tmp_path / "valkey") as valkey,
+        redis.Redis.from_url(valkey.url) as script,
+        closing(open_results(str(tmp_path / "results.sqlite"))) as results,
+        ExitStack() as roles,
+    ):
+        environment |= {"RAPID_CAMERA": "SmallCam9", "RAPID_DATA": str(tmp_path), "RAPID_REDIS_URL": valkey.url}
+        environment |= {"RAPID_RAWS": f"marked:{raws}"}
+        for role in ("head", "gather", "worker"):
+            roles.callback(roles.enter_context(subprocess.Popen([*RAPID, role], env=environment)).terminate)
+        wait_until(lambda: results.quarantined("SmallCam9"))
+        for raw in raws.rglob("*_000002_*.fits"):
+            Path(f"{raw}.done").touch()
+        wait_until(lambda: results.latest_summary("SmallCam9", marked))
+
+        script.rpush("SmallCam9-again", marked)
+        answer = json.loads(wait_until(lambda: script.lpop(f"SmallCam9-again:{marked}")))
+        assert answer["state"] == "done"
+        script.rpush("SmallCam9-again", "last")
+        assert b"is not an exposure id" in wait_until(lambda: script.lpop("SmallCam9-again:last"))
+        assert results.exposures_of_night("SmallCam9", plan.day_obs) == {marked}
 
 
 def test_its_settings_and_options_are_those_of_the_system(tmp_path):

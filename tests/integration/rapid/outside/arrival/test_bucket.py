@@ -20,10 +20,10 @@ from rapid.image_files.byte_ranges import FileRanges
 from rapid.job_queue.client import AsyncJobQueue
 from rapid.outside.arrival.bucket import BucketSource
 from rapid.outside.arrival.bucket_listing import ListedObject, list_all_objects, list_newest_objects
+from rapid.outside.arrival.inspect_raw import inspect_raw
 from rapid.outside.arrival.models import ExpectedSensors, HeaderCorrected, RawArrived, RawQuarantined
 from rapid.outside.arrival.source import open_raw, open_source, read_raw
 from rapid.outside.arrival.webhook import notify_router
-from rapid.rubin.ingest.inspect_raw import inspect_raw
 from rapid.stores.products.s3 import S3Store, parse_store_url
 from rapid.stores.results.store import open_results
 from tests.support.outside.bucket import DAY, Bucket, make_notification

@@ -8,7 +8,8 @@ from botocore.exceptions import ParamValidationError
 from rapid.base.text.plain_text import collapse_whitespace
 from rapid.definitions.camera.models import Camera
 from rapid.errors import NotFoundError, RawError, StoreError
-from rapid.outside.arrival.models import RawHeader
+from rapid.outside.arrival.messages import make_arrivals, make_quarantine
+from rapid.outside.arrival.models import Arrival, RawHeader, RawVersion
 from rapid.outside.arrival.range_reader import RangedBytes, read_raw_header
 from rapid.stores.products.s3 import (
     S3_ERRORS,
@@ -20,6 +21,27 @@ from rapid.stores.products.s3 import (
     parse_object_uri,
     s3_errors,
 )
+
+__all__ = ["read_arrivals"]
+
+
+def read_arrivals(uri: str, camera: Camera) -> list[Arrival]:
+    """Return the messages with which a source reports a complete file, given by its absolute path or its S3 URI.
+
+    There is one for each detector in it. A file that is no usable raw gives one that quarantines it, with the reason.
+
+    Raises
+    ------
+    NotFoundError
+        Raised if it does not exist.
+    StoreError
+        Raised if its server did not respond. Try it again later.
+    """
+    try:
+        header, size = inspect_raw(uri, camera)
+    except RawError as error:
+        return [make_quarantine(uri, error, None)]
+    return make_arrivals(header, RawVersion(uri, size, str(size), header.fingerprint_text))
 
 
 def read_size(uri: str) -> int:
