@@ -76,7 +76,12 @@ def leads_elsewhere(line: str, *, servers: Collection[str]) -> str | None:
             return f"{words[0]} is no program that is run here"
         if words[:2] == ["rapid", "cluster"]:
             return "there is no cluster"
-    for address in re.findall(r"[\w+.-]+://[^\s'\"]*", line):
+    return names_other_server(line, servers=servers)
+
+
+def names_other_server(text: str, *, servers: Collection[str]) -> str | None:
+    """Return a clause if a command or a program names a server that is not the test's own."""
+    for address in re.findall(r"[\w+.-]+://[^\s'\"]*", text):
         if not address.startswith(tuple(servers)):
             return f"{address} is no server of the test"
     return None

@@ -9,7 +9,15 @@ import pytest
 
 from tests.support.fork_server import ForkedProcess
 from tests.support.manual.observatory import Observatory
-from tests.support.manual.pages import PAGES, SHELL, Block, leads_elsewhere, read_blocks, split_commands
+from tests.support.manual.pages import (
+    PAGES,
+    SHELL,
+    Block,
+    leads_elsewhere,
+    names_other_server,
+    read_blocks,
+    split_commands,
+)
 
 WAIT_S = 240.0  # a campaign, on a machine that is busy
 SERVICE = re.compile(r"rapid (?:up|head|worker|gather|display|ingest --|publish (?!.*--(?:status|night)))")
@@ -80,9 +88,7 @@ def test_python_runs(observatory, block: Block, monkeypatch):
         return
     code = compile(text, block.name, "exec")
     servers = (observatory.display, observatory.environment["RAPID_REDIS_URL"])
-    assert leads_elsewhere("rapid " + " ".join(text.split()), servers=servers) is None, (
-        "mark the block with 'elsewhere'"
-    )
+    assert names_other_server(text, servers=servers) is None, "mark the block with 'elsewhere'"
     monkeypatch.chdir(observatory.desk)
     monkeypatch.syspath_prepend(str(observatory.desk))
     exec(code, {"__name__": "__main__"})  # noqa: S102 - the manual's own example
