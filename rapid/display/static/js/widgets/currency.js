@@ -50,6 +50,7 @@ export function describeCurrency(row, nowMs) {
  */
 export function asHistory(newest, staleness) {
   if (!staleness) return { kind: "history", text: "Earlier exposure.", newest };
+  if (staleness.kind === KINDS.earlier) return staleness; // The server knows a newer exposure than the page has.
   const word = STALE_WORDS[staleness.kind];
   const grey = { mark: "quiet", so_far: null, word, grade: word.toLowerCase(), advice: "", reason: staleness.text };
   return { kind: "history", text: "Earlier exposure.", newest: { ...newest, ...grey } };
