@@ -158,7 +158,7 @@
   find: "if key.run != PROMPT:"
   replace: "if key.run == PROMPT:"
   why: RubinTV gets no live updates.
-  nights: [ocs_session]
+  nights: [clean]  # The events of a request would make it read the whole night.
 - name: the publisher wakes no destination
   file: rapid/publish/role.py
   find: "self._wake_sinks(),"
