@@ -191,7 +191,7 @@ def _describe_structure(cells: _Cells, before: Sample, after: Sample, noise: flo
         return None
 
     # The calib's tilt counts only as far as no gradient of the sky can have cancelled it in the raw.
-    old_plane, new_plane = fit_plane(np.column_stack((before, after)), cells.is_used).T
+    old_plane, new_plane = fit_plane(before, cells.is_used), fit_plane(after, cells.is_used)
     tilt = max(np.std(new_plane - old_plane) - MAX_SKY_GRADIENT * sky, 0.0)
     old, new = np.std(before - old_plane), np.std(after - new_plane)
     for smaller, larger in ((old, new), (np.std(before), math.hypot(new, tilt))):

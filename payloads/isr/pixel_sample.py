@@ -172,10 +172,7 @@ class SampledCalibs:
 
 
 def fit_plane(levels: Sample, is_used: NDArray[np.bool_]) -> Sample:
-    """Return the best plane through the ``levels`` of those cells of an image that are used, at these cells.
-
-    If ``levels`` has several columns, each gets its own plane.
-    """
+    """Return the best plane through the ``levels`` of those cells of an image that are used, at these cells."""
     design = np.column_stack([np.ones(len(levels)), *np.nonzero(is_used)])
     return np.asarray(design @ np.linalg.lstsq(design, levels, rcond=None)[0], dtype=np.float32)
 
