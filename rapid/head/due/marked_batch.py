@@ -17,6 +17,7 @@ from rapid.head.due.attempts import Attempts
 from rapid.job_queue.models import PROMPT, BatchKey
 from rapid.stores.calibs.chooser import CalibChooser
 from rapid.stores.results.due_jobs import DueJobStore, DueMark, DueReason
+from rapid.stores.results.models import ExposureSummary
 from rapid.stores.results.recent_results import RecentResults
 from rapid.stores.results.store import ResultsStore
 
@@ -108,7 +109,7 @@ class MarkedBatchReader:
         stored = StoredInputs(self._results, self._camera, self._chooser, summary, pipeline)
         dormant = self._marks.list_dormant(camera, run=key.run, exposure=key.exposure_id)
         jobs = Stage(key, pipeline, [], _select_marks(dormant, key, DueReason.TRIED))
-        jobs.differences += _list_requested(stored, marks)
+        jobs.differences += _list_requested(stored, marks) + self._list_later_results(summary, marks)
         if key.run == PROMPT:
             without_raws = {mark.detector for mark in _select_marks(dormant, key, DueReason.MISSING_RAW)}
             differences = stored.list_differences(trusts_summary=not (jobs.differences or jobs.attempt_marks))
@@ -131,6 +132,12 @@ class MarkedBatchReader:
     def list_readers(self, key: BatchKey) -> list[BatchKey]:
         """Return the other batches whose afterburners may read the results of one."""
         return Neighbourhood(self._results, self._camera, self._registry, key).list_readers()
+
+    def _list_later_results(self, summary: ExposureSummary, marks: Sequence[DueMark]) -> list[Difference]:
+        """Return the summary that later results call for, unless a gather has cleared their marks since they were listed."""
+        listed = {mark.id for mark in marks if mark.reason is DueReason.RESULT}
+        remaining = listed and listed.intersection(self._marks.list_result_marks(summary))
+        return [Difference(Input.RESULT, None, str(max(remaining)))] if remaining else []
 
     def _compare_afterburner(self, stage: Stage, stored: StoredInputs) -> None:
         summary, pipeline = stored.summary, stored.pipeline
@@ -165,15 +172,13 @@ def _select_marks(marks: Sequence[DueMark], key: BatchKey, reason: DueReason) ->
 
 
 def _list_requested(stored: StoredInputs, marks: Sequence[DueMark]) -> list[Difference]:
-    """Return the jobs that are to run whatever their inputs are, and the summary that a later result calls for."""
+    """Return the jobs that are to run whatever their inputs are."""
     summary, differences = stored.summary, []
     has_succeeded = summary.finished - summary.not_redone.keys()
     for mark in marks:
         is_obsolete = "raw_uri" in mark.details and mark.detector in has_succeeded  # Its raw has arrived once more.
         if mark.reason is DueReason.REPEAT and not is_obsolete and mark.detector not in summary.set_aside:
             differences.append(Difference(Input.REQUEST, mark.detector, str(mark.id)))
-    if later_results := [mark.id for mark in marks if mark.reason is DueReason.RESULT]:
-        differences.append(Difference(Input.RESULT, None, str(max(later_results))))
     return differences
 
 
