@@ -27,7 +27,7 @@ from rapid.system.retention import make_cleanup
 from rapid.system.settings import RoleSettings, make_settings
 from rapid.system.supervisor import Supervisor
 from replay.checking.invariant_settling import find_unsettled_results
-from replay.checking.invariants import RawStateChecker, truncate_problems
+from replay.checking.invariants import RawStateChecker, find_due_jobs, truncate_problems
 from replay.checking.products import PLOT_TIMEOUT_S, Interruption
 from replay.playing.queue_events import QueueEventFollower
 from replay.simulated.plan import NightPlan
@@ -258,14 +258,18 @@ class ChaosNight:
         self, state_checker: RawStateChecker, follower: QueueEventFollower, results: ResultsStore
     ) -> None:
         """Wait until all work has ended. If progress stops first, record the unfinished work as problems."""
+        camera = load_camera(self.camera_name)
         last_progress_s, previous_n_events = time.monotonic(), -1
         while True:
             with contextlib.suppress(RapidError):
-                # The head notices repaired and replaced raws with a delay.
+                # Work is looked for in the order in which it causes other work. The head notices repaired and replaced raws
+                # with a delay, and asks for another summary if a frozen worker has stored its result late.
                 is_open = (
-                    any(state_checker.find_unfinished())
-                    or any(self._find_outdated_results(results))
+                    any(self._find_outdated_results(results))
                     or any(state_checker.find_state_violations())
+                    or any(state_checker.find_unfinished())
+                    or any(find_due_jobs(results, camera))
+                    or any(state_checker.find_unfinished())
                 )
                 if not (is_open or self._check_quarantine(results)):
                     return
@@ -274,7 +278,11 @@ class ChaosNight:
                 last_progress_s, previous_n_events = time.monotonic(), n_events
             if time.monotonic() - last_progress_s > STALL_TIMEOUT_S or self._stopped.is_set():
                 self._problems += truncate_problems(
-                    [*state_checker.find_unfinished(), *self._find_outdated_results(results)]
+                    [
+                        *state_checker.find_unfinished(),
+                        *self._find_outdated_results(results),
+                        *find_due_jobs(results, camera),
+                    ]
                 )
                 return
             follower.wait_for_event(1.0)
