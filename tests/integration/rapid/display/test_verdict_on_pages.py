@@ -289,6 +289,20 @@ def test_all_cameras_of_the_site_are_on_one_page_with_their_verdicts(open_page, 
 
 
 @pytest.mark.browser
+def test_a_card_says_so_if_its_camera_has_a_newer_exposure(open_page, stage, serve):
+    stage.pretend_to_run()
+    write_summary(stage, 1, metrics={}, verdict=blurred())
+    url = serve(stage.settings)
+    (state,) = httpx.get(f"{url}/api/cameras", timeout=TIMEOUT_S).json()
+    state["current"] |= {"currency": "earlier", "currency_note": "Earlier exposure."}
+    state["last"] = None
+    page = open_page(f"{url}/cameras")
+    page.route("**/api/cameras", lambda route: route.fulfill(json=[state]))
+    page.reload()
+    expect(page.locator("#cameras .word")).to_have_text("Earlier")
+
+
+@pytest.mark.browser
 def test_one_display_serves_several_cameras(open_page, stage, serve):
     stage.pretend_to_run()
     stage.pretend_to_run("LATISS")

@@ -16,7 +16,7 @@ function card(one) {
   if (old && one.night_state !== "observing") Object.assign(old, { mark: "quiet", word: STATE_NAMES[one.night_state] });
   const isLost = document.body.dataset.link === "lost";
   const why = isLost ? "offline" : KINDS[one.current?.currency];
-  const stale = old ?? (why && { mark: "quiet", word: STALE_WORDS[why], was: `was ${one.headline.word.toLowerCase()}` });
+  const stale = old ?? (why && { mark: "quiet", word: STALE_WORDS[why] ?? "Earlier", was: `was ${one.headline.word.toLowerCase()}` });
   const [mark, { word }] = [stale?.mark ?? markOf(one.headline), stale ?? one.headline];
   const reason = [!old && why && one.current?.currency_note, stale && `The last exposure ${stale.was}.`, one.headline.reason].filter(Boolean).join(" ");
   const name = el("h2", { class: "subhead" }, one.address ? el("a", { href: elsewhere(one.address) }, one.camera) : one.camera);
