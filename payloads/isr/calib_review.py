@@ -64,6 +64,7 @@ class CalibReview:
 
         counts = self._read_counts(grid)
         refused: dict[str, str] = {}
+        first_offers = {kind: _list_ids(calibs, kind) for kind in COMPARED_KINDS if kind in frame.calib_ids}
         while True:
             kinds = [kind for kind in COMPARED_KINDS if kind in frame.calib_ids]
             chosen, preferences = self._choose(calibs, kinds, inputs)
@@ -76,7 +77,7 @@ class CalibReview:
 
             problem = self._find_refusal(grid, counts, inputs)
             if problem is None:
-                self._record(calibs, preferences, refused)
+                self._record(calibs, preferences, refused, first_offers)
                 return inputs
 
             calib_id = frame.calib_ids[problem.kind]
@@ -175,12 +176,21 @@ class CalibReview:
         self._frame.metrics.setdefault("calib_problem", sentence)
         self._frame.metrics.setdefault("calib_problem_kind", problem.kind)
 
-    def _record(self, offered: CalibsWithAlternatives, preferences: list[_Preference], refused: dict[str, str]) -> None:
-        """Record the choice in the frame, and describe it in its metrics."""
+    def _record(
+        self,
+        offered: CalibsWithAlternatives,
+        preferences: list[_Preference],
+        refused: dict[str, str],
+        first_offers: dict[str, list[str]],
+    ) -> None:
+        """Record the choice in the frame, and describe it in its metrics.
+
+        ``first_offers`` has the candidates before any refusal. They are recorded for a kind of which none is applied.
+        """
         frame = self._frame
-        candidates = {}
+        candidates = {kind: ids for kind, ids in first_offers.items() if len(ids) > 1 and kind not in frame.calib_ids}
         for kind in frame.calib_ids.keys() & COMPARED_KINDS:
-            calib_ids = [calib.calib_id for calib in offered.list_candidates(kind)]
+            calib_ids = _list_ids(offered, kind)
             if calib_ids != [frame.calib_ids[kind]]:
                 candidates[kind] = calib_ids
         outvoted = {one.loser.calib_id: one.reason for one in preferences}
@@ -205,6 +215,10 @@ class CalibReview:
         for name, reasons in lists.items():
             if reasons:
                 frame.metrics[name] = join_reasons(reasons)
+
+
+def _list_ids(calibs: CalibsWithAlternatives, kind: str) -> list[str]:
+    return [calib.calib_id for calib in calibs.list_candidates(kind)]
 
 
 def _is_newer(calib: CalibPlane, other: CalibPlane) -> bool:

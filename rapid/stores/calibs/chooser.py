@@ -81,6 +81,12 @@ class CalibChooser:
 
         trials, applied_id = result.calib_trials, result.provenance.calibs.get(kind)
         candidates = self.list_candidates(result.camera, result.detector, exposure, kind, refused=trials.refused)
+        if (
+            not candidates
+        ):  # An unconfirmed master is offered only beside another calib, even if the sky then refuses that.
+            offered = self.list_candidates(result.camera, result.detector, exposure, kind)
+            if len(offered) > 1 and offered[0].calib_id in trials.refused:
+                candidates = offered
         if [record.calib_id for record in candidates] == trials.candidates.get(kind, [applied_id]):
             return []
         is_bad = applied_id is not None and not self._results.calib(result.camera, applied_id).is_sound

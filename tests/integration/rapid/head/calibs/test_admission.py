@@ -5,6 +5,8 @@ import pytest
 
 from rapid.coordination.requests.calibs import certify_calibs, reject_calibs
 from rapid.coordination.requests.verify import make_calib_answer
+from rapid.definitions.exposure.stored_metadata import StoredMetadata
+from rapid.stores.calibs.chooser import CalibChooser
 from tests.support.head.lab import DETECTOR
 from tests.support.head.weeks import (
     CAMERAS,
@@ -94,6 +96,35 @@ def test_the_sky_rejects_a_spoiled_series_and_confirms_a_change(camera, kind):
     camera.observe(200.0)  # Its galaxy may hide the change.
     assert find_calibs(camera, 200.0)[kind] == changed.calib_id
     assert read_status(camera, changed) == changed.status, "the answer holds for one exposure only"
+
+
+def find_late_biases(camera, result) -> list[str]:
+    metadata = StoredMetadata({"image_type": "science", "begin": result.begin})
+    return [one.calib_id for one in CalibChooser(camera.lab.results).find_newer_candidates(result, metadata, "bias")]
+
+
+@pytest.mark.parametrize("is_new_one_right", [True, False])
+def test_a_sky_that_has_refused_its_bias_tries_a_late_unconfirmed_one_once(make, is_new_one_right):
+    camera = ChangingCamera(make(definition=CAMERAS["scripted"]))
+    truth = camera.lab.truth
+    first, second, third = (
+        truth.bias + height_e * np.sin(n * camera.x) * np.sin(n * camera.y)
+        for height_e, n in ((30, 12), (18, 19), (30, 26))
+    )
+    truth.bias = first
+    old = camera.build("bias", n=4)
+    truth.bias = second
+    refused, _ = camera.observe(100.0)
+    assert (refused.provenance.calibs, find_late_biases(camera, refused)) == ({}, [])
+
+    truth.bias = second if is_new_one_right else third
+    new = camera.build("bias", n=4)
+    assert new.status == "unconfirmed"
+    assert find_late_biases(camera, refused) == [old.calib_id, new.calib_id]
+
+    repeated = camera.lab.process(refused.exposure)
+    assert repeated.provenance.calibs == ({"bias": new.calib_id} if is_new_one_right else {})
+    assert find_late_biases(camera, repeated) == []
 
 
 def test_only_a_second_series_confirms_even_light_in_the_darks(camera):
