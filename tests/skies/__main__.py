@@ -14,7 +14,7 @@ from pathlib import Path
 import yaml
 
 from tests.run_all import CACHE
-from tests.skies.consistency import advises_too_often
+from tests.skies.consistency import MAX_ADVISED_FRACTION, advises_too_often
 from tests.skies.labels import FOLDER, FrameSet, load_sets
 from tests.skies.observe import observe
 from tests.skies.pixels import MissingPixelsError, PixelSource
@@ -94,7 +94,10 @@ def main(arguments: Sequence[str]) -> int:
     elif total["results changed"]:
         print("If these changes are intended, record them with --accept.")
         return 1
-    is_inconsistent = total["inconsistencies"] or (not options.names and advises_too_often(total))
+    is_inconsistent = bool(total["inconsistencies"])
+    if not options.names and advises_too_often(total):
+        print(f"More than {MAX_ADVISED_FRACTION:.0%} of the Good frames advise an action.")
+        is_inconsistent = True
     return int(bool(is_inconsistent or total["sets failed"] or (options.fail_on_skip and total["sets skipped"])))
 
 

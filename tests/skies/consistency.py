@@ -27,9 +27,20 @@ def list_inconsistencies(answers: Sequence[Answer]) -> Iterator[str]:
             yield f"most frames claim {kind}"
 
 
+def _is_good_frame(answer: Answer) -> bool:
+    return bool(answer.series) and answer.grade == "good"
+
+
+def count_advice(answers: Sequence[Answer]) -> Counter[str]:
+    """Return how many Good frames of the sky advise an action, by the kind of their leading cause."""
+    return Counter(
+        answer.leading_kind or "no cause" for answer in answers if _is_good_frame(answer) and answer.has_action
+    )
+
+
 def count_good_frames(answers: Sequence[Answer]) -> Counter[str]:
     """Return the number of Good frames of the sky, and of those with an action and with a cause of loss."""
-    good = [answer for answer in answers if answer.series and answer.grade == "good"]
+    good = list(filter(_is_good_frame, answers))
     return Counter(
         {
             "Good frames": len(good),

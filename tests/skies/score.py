@@ -7,7 +7,7 @@ from dataclasses import dataclass, field
 
 import yaml
 
-from tests.skies.consistency import count_good_frames, list_inconsistencies
+from tests.skies.consistency import count_advice, count_good_frames, list_inconsistencies
 from tests.skies.labels import FOLDER, Frame, FrameSet
 from tests.skies.observe import Answer
 
@@ -79,6 +79,8 @@ def score_set(frame_set: FrameSet, answers: Sequence[Answer], n_alerts: int) -> 
         score.counts["rejects graded Good"] += frame.is_reject and answer.grade == "good"
 
     score.counts += count_good_frames(answers)
+    for kind, n_frames in count_advice(answers).items():
+        print(f"{frame_set.name}: Good frames that advise an action for {kind}: {n_frames}", flush=True)
     for problem in list_inconsistencies(answers):
         print(f"{frame_set.name}: {problem}", flush=True)
         score.counts["inconsistencies"] += 1
