@@ -25,6 +25,8 @@ from tests.support.waiting import wait_until
 
 HOST = "127.0.0.1"
 VALKEY_POD = "rapid-valkey-0"
+ROLLBACK_PREFIX = "rapid-rollback-"
+"""This Deployment is left out, because it only watches the Kubernetes API."""
 CACHE_VARIABLES = ("NUMBA_CACHE_DIR", "MPLCONFIGDIR")
 """These are left out, so that the processes use the developer's caches instead of the image's."""
 
@@ -81,6 +83,7 @@ class Processes(Deployment):
             f"{item['metadata']['name']}-{ordinal}": item["spec"]["template"]
             for item in self.objects
             if item["kind"] in {"Deployment", "StatefulSet"}
+            and not item["metadata"]["name"].startswith(ROLLBACK_PREFIX)
             for ordinal in range(item["spec"]["replicas"])
         }
         outdated = [
