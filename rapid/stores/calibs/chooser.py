@@ -81,9 +81,8 @@ class CalibChooser:
 
         trials, applied_id = result.calib_trials, result.provenance.calibs.get(kind)
         candidates = self.list_candidates(result.camera, result.detector, exposure, kind, refused=trials.refused)
-        if (
-            not candidates
-        ):  # An unconfirmed master is offered only beside another calib, even if the sky then refuses that.
+        if not candidates:
+            # An unconfirmed master is offered only beside another calib, so a new job would try both.
             offered = self.list_candidates(result.camera, result.detector, exposure, kind)
             if len(offered) > 1 and offered[0].calib_id in trials.refused:
                 candidates = offered

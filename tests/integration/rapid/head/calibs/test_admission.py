@@ -100,7 +100,8 @@ def test_the_sky_rejects_a_spoiled_series_and_confirms_a_change(camera, kind):
 
 def find_late_biases(camera, result) -> list[str]:
     metadata = StoredMetadata({"image_type": "science", "begin": result.begin})
-    return [one.calib_id for one in CalibChooser(camera.lab.results).find_newer_candidates(result, metadata, "bias")]
+    candidates = CalibChooser(camera.lab.results).find_newer_candidates(result, metadata, "bias")
+    return [record.calib_id for record in candidates]
 
 
 @pytest.mark.parametrize("is_new_one_right", [True, False])
