@@ -194,9 +194,10 @@ class BatchTracker:
         *,
         raws: dict[int, str],
         config: Mapping[str, dict[str, Any]],
+        excluded: ExcludedComponents | None = None,
         min_version: int = 0,
     ) -> None:
-        """Enqueue a summarised batch again that is not in Redis, as backlog. The night's own get today's exclusions.
+        """Enqueue a summarised batch again that is not in Redis, as backlog.
 
         Parameters
         ----------
@@ -204,11 +205,14 @@ class BatchTracker:
             Raw URIs of the detectors to process again, by detector. Without any, only the summary is made again.
         config
             The payload settings that the batch's run overrides.
+        excluded
+            The exclusions that replace those of its summary. They must be the ones for which ``raws`` was chosen, or a
+            detector that is no longer excluded would get no job.
         min_version
             The last version of a summary that the batch has begun before it was removed from Redis.
         """
-        if key.run == PROMPT and not key.is_build and stored.begin is not None:
-            stored = await asyncio.to_thread(self._apply_exclusions, stored)
+        if excluded is not None:
+            stored = await asyncio.to_thread(self._apply_exclusions, stored, excluded)
         summary = stored.summary
         assert summary is not None  # noqa: S101 - a batch without a summary is enqueued when its raws are found
 
@@ -247,11 +251,10 @@ class BatchTracker:
         for state in reasons_by_state.keys() - {DetectorState.EXCLUDED, DetectorState.FINISHED}:
             await self.job_queue.settle(key, state, reasons_by_state[state])
 
-    def _apply_exclusions(self, stored: StoredBatch) -> StoredBatch:
-        """Return a batch whose summary has the exclusions that cover its exposure now."""
+    def _apply_exclusions(self, stored: StoredBatch, excluded: ExcludedComponents) -> StoredBatch:
+        """Return a batch whose summary has these exclusions in place of any others."""
         if (summary := stored.summary) is None:
             return stored
-        excluded = self._exclusions.find_excluded(self.camera, stored.begin)
         reasons = excluded.among(summary.detectors)
         statuses = {
             detector: status

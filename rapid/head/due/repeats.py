@@ -139,7 +139,13 @@ class BatchRepeater:
             return None
         if outcome is RedoSkipped.BATCH_NOT_FOUND:
             await self._batches.enqueue_again(
-                key, batch.jobs.pipeline, stored, raws=raws, config=batch.config, min_version=min_version
+                key,
+                batch.jobs.pipeline,
+                stored,
+                raws=raws,
+                config=batch.config,
+                excluded=batch.stored.excluded if key.run == PROMPT else None,
+                min_version=min_version,
             )
         if not raws:
             await self._job_queue.execute(request_summary, key)

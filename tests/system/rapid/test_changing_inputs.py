@@ -171,9 +171,13 @@ class History:
     def check(self) -> None:
         """Wait until all results have the present data. Those of other code must say so, and no job may have run twice."""
         wanted = self._list_wanted()
+
+        def list_inputs() -> dict[tuple[int, int], str]:
+            return {job: metrics["site_inputs"] for job, metrics in self._list_counted().items()}
+
         wait_until(
-            lambda: {job: metrics["site_inputs"] for job, metrics in self._list_counted().items()} == wanted,
-            "the results of a fresh run",
+            lambda: list_inputs() == wanted,
+            lambda: f"the results of a fresh run; these differ: {sorted(list_inputs().items() ^ wanted.items())}",
             timeout_s=120,
             interval_s=0.3,
         )

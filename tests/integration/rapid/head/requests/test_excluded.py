@@ -45,3 +45,27 @@ async def test_a_request_for_excluded_detectors_alone_fails_with_the_reason(stag
     with pytest.raises(RequestNotDoneError) as caught:
         await request.wait(TIMEOUT_S)
     assert off.description in caught.value.record.error.message
+
+
+async def test_a_detector_is_processed_whose_exclusion_is_undone_while_its_batch_is_enqueued_again(stage, monkeypatch):
+    await stage.take(1)
+    await stage.work(fail={94: "a fault"})
+    (off,) = exclude(stage, "R22_S11")
+    await stage.enqueue_due_jobs()
+    await stage.gather()
+    enqueue_again = stage.context.batches.enqueue_again
+
+    async def undo_and_enqueue(*args, **kwargs) -> None:
+        monkeypatch.undo()
+        store = ExclusionStore(stage.results.engine)
+        store.end(stage.camera.name, off.id, by="ann", at=LONG_AGO, now=LONG_AGO, undo=True)
+        await enqueue_again(*args, **kwargs)
+
+    monkeypatch.setattr(stage.context.batches, "enqueue_again", undo_and_enqueue)
+    exclude(stage, "R22_S00")
+    for _ in range(2):
+        await stage.enqueue_due_jobs()
+        await stage.work()
+
+    summary = stage.results.latest_summary(stage.camera.name, exposure(1))
+    assert summary.finished == stage.camera.science_ids - {90}
