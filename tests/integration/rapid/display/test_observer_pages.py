@@ -92,7 +92,9 @@ def test_the_pages_fit_a_laptop_a_wall_screen_and_a_phone(open_page, shared_url)
 def test_the_timeline_shows_faults_moves_and_notes_and_zooms_to_an_exposure(open_page, shared_url):
     page = open_page(shared_url, width=1366, height=768)
     timeline = page.locator("#timeline")
-    expect(timeline).to_have_attribute("aria-label", re.compile("observer: <b>Cirrus.*Focus moved by −90 µm"))
+    # The exposure with the note can arrive before the rest of the night.
+    whole_night = "^Timeline of 8 exposures.*observer: <b>Cirrus.*Focus moved by −90 µm"
+    expect(timeline).to_have_attribute("aria-label", re.compile(whole_night))
     label = timeline.get_attribute("aria-label")
     assert len(re.findall(r" at 03:0\d:\d\d", label)) == 3
     assert 1.6 < float(re.search(r"FWHM from \S+ to ([\d.]+)", label)[1]) < 2.0, "the sweep's 9″ do not count"
