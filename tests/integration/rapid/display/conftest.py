@@ -13,6 +13,7 @@ from rapid.display.settings import DisplaySettings
 from rapid.job_queue.valkey import EmbeddedValkey
 from tests.support.browser import TEST_FLAGS, PageRecorder, open_browser
 from tests.support.display.stage import TOKEN, Stage, open_stage, serve_display, wait_until_caught_up
+from tests.support.slow_network import slow_down
 from tests.support.valkey import flush, serve_valkey
 from tests.support.waiting import TIMEOUT_S
 
@@ -101,6 +102,7 @@ def open_page(browser: Browser, serve: object, request: pytest.FixtureRequest) -
             wait_until_caught_up(request.getfixturevalue("url"), request.getfixturevalue("stage"))
         page = browser.new_page(viewport={"width": width, "height": height}, **options)
         page.set_default_timeout(1000 * TIMEOUT_S)
+        slow_down(page, request.node.nodeid)
         if "#token=" in address:  # The user has already given a name.
             page.add_init_script("sessionStorage.setItem('rapid.name', 'ann')")
         opened.append((page, PageRecorder(page), may_complain))
