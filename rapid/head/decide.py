@@ -9,8 +9,8 @@ is the low-priority jobs, which run when workers are idle.
 import statistics
 from collections import deque
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass, field
-from typing import Any
+from dataclasses import dataclass, field, replace
+from typing import Any, Self
 
 from rapid.base.runtime.mappings import drop_keys
 from rapid.coordination.control.models import ControlDocument, ControlState, SheddingPolicy, Timeouts
@@ -213,6 +213,15 @@ class ProcessingChoice:
     pipelines: Mapping[str, str] = field(default_factory=dict)
     timeouts: GatherTimeouts = field(default_factory=GatherTimeouts)
     control: Mapping[str, Any] = field(default_factory=dict)
+
+    def with_exclusions(self, excluded: Mapping[int, str]) -> Self:
+        """Return this choice with other excluded detectors. One that is no longer excluded is processed at once."""
+        return replace(
+            self,
+            selected=self.selected.union(self.excluded).difference(excluded),
+            backlog_reasons=drop_keys(self.backlog_reasons, excluded),
+            excluded=excluded,
+        )
 
     def config_for(self, pipeline: Pipeline) -> dict[str, Any]:
         """Return the settings that load shedding changes in a pipeline, by payload."""

@@ -226,7 +226,7 @@ class FanOut:
             return
 
         await self._recover_history(exposure, info)
-        choice = await self._get_choice(exposure, info)
+        choice = await self._get_choice(exposure, info, has_changed_raws=bool(update.relations))
         plans = self._plan_batches(exposure, info, choice)
         await self._record(exposure, info, update, {plan.pipeline for plan in plans})
 
@@ -353,8 +353,13 @@ class FanOut:
             now=utc_now() - timedelta(seconds=time.monotonic() - exposure.first_arrival_s),
         )
 
-    async def _get_choice(self, exposure: ArrivingExposure, info: ExposureInfo) -> ProcessingChoice:
-        """Return the detectors and pipelines for an exposure. They are chosen once for each image type that it has."""
+    async def _get_choice(
+        self, exposure: ArrivingExposure, info: ExposureInfo, *, has_changed_raws: bool
+    ) -> ProcessingChoice:
+        """Return the detectors and pipelines for an exposure. They are chosen once for each image type that it has.
+
+        Its batches begin again when raws have changed, possibly hours later, and then get the present exclusions.
+        """
         had_only_guiders = exposure.enqueued_info is not None and exposure.enqueued_info.is_anonymous_guider
         has_new_type = (had_only_guiders and not info.is_anonymous_guider) or exposure.has_other_type(info)
         if exposure.choice is None or has_new_type:
@@ -368,6 +373,9 @@ class FanOut:
                 expected=awaited_detectors(self._camera, read_out_names=exposure.read_out_names),
                 is_requested=self._requests.requires_all_detectors(info),
             )
+        elif has_changed_raws:
+            exposure.exclusions = await self._batches.excluded_at(info.begin)
+            exposure.choice = exposure.choice.with_exclusions(exposure.exclusions.detectors)
         return exposure.choice
 
 

@@ -38,10 +38,11 @@ class Site:
         pass
 
     def run(self, frame):
-        masked = sorted(amp for amp, values in frame.amps.items() if values.get("excluded"))
+        reasons = {{amp: values["excluded"] for amp, values in frame.amps.items() if values.get("excluded")}}
+        masked = sorted(reasons)
         inputs = [frame.info.exposure_id, frame.detector.id, frame.info.object_name, "bias" in frame.calib_ids, masked]
         with open(os.environ["SITE_LOG"], "a") as log:
-            log.write(json.dumps(inputs) + "\\n")
+            log.write(json.dumps([*inputs, dict(frame.calib_ids), reasons]) + "\\n")
         return {{"site_inputs": json.dumps(inputs), "site_version": VERSION}}
 """
 
@@ -57,6 +58,7 @@ class History:
         self.targets: dict[int, str] = {}
         self.run_log = fleet.folder / "runs.jsonl"
         self._n_checked_runs = 0
+        self._just_corrected: set[int] = set()
 
         with (fleet.folder / f"{CAMERA}.yaml").open("a") as definition:
             definition.write("apply_late_calibs: true\n")
@@ -107,6 +109,7 @@ class History:
     def correct_raws(self) -> None:
         exposure_id = self._rng.choice(sorted(self.targets))
         self.targets[exposure_id] += "b"
+        self._just_corrected.add(exposure_id)
         for path in self._list_raws(exposure_id):
             draft = shutil.copyfile(path, self.fleet.folder / "draft.fits")
             with fits.open(draft, mode="update", disable_image_compression=True) as hdus:
@@ -195,7 +198,11 @@ class History:
 
         runs = self.run_log.read_text().splitlines()[self._n_checked_runs :]
         self._n_checked_runs += len(runs)
-        assert max(Counter(runs).values(), default=1) == 1, runs
+        for run, n_runs in Counter(runs).items():
+            # A job can read a corrected raw before the head notices it, and each correction restarts the running jobs.
+            n_allowed = 1 + len(DETECTORS) * (json.loads(run)[0] in self._just_corrected)
+            assert n_runs <= n_allowed, runs
+        self._just_corrected.clear()
 
 
 @pytest.fixture
@@ -226,3 +233,18 @@ def test_results_follow_their_inputs_through_a_random_history(fleet, seed):
         if rng.random() < 0.5:
             history.check()
     history.check()
+
+
+def test_a_corrected_raw_gets_the_exclusions_that_were_made_after_its_first_arrival(fleet):
+    history = History(fleet, random.Random(1))
+    history.check()
+    history.exclude_detector()
+    history.exclude_amp()
+    history.check()
+
+    history.correct_raws()
+    history.check()
+
+    runs = map(json.loads, history.run_log.read_text().splitlines())
+    corrected = {(detector, *masked) for _, detector, target, _, masked, *_ in runs if target.endswith("b")}
+    assert corrected == {(DETECTORS["R22_S11"], "C00")}
