@@ -1,8 +1,6 @@
 """Bring about a situation in separate roles, while exposures go on."""
 
 import contextlib
-import os
-import signal
 import threading
 from collections.abc import Iterator
 
@@ -12,6 +10,7 @@ from tests.support.fleet import CAMERA, Fleet, open_fleet
 from tests.support.paths import ROOT
 from tests.support.postgres import serve_postgres
 from tests.support.publish.consdb_server import serve_consdb
+from tests.support.system.freezing import freeze_role
 from tests.support.system.stoppages import STOPPAGE_RULES, failing_postgresql, with_file
 
 ROLES = ("head-a", "gather-a", "worker-a", "worker-b", "publish")
@@ -70,7 +69,7 @@ def play(situation: str, folder, monkeypatch) -> Iterator[Fleet]:
             fleet.set_fault("all", names[0])
         elif verb == "frozen":
             for name in names:
-                os.killpg(fleet.processes[name].pid, signal.SIGSTOP)
+                freeze_role(fleet.processes[name].pid, fleet.folder / "data")
         elif verb in {"killed", "restarted"}:
             for name in names:
                 fleet.kill(name)

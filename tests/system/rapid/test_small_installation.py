@@ -1,18 +1,16 @@
 """Role processes are killed, but nothing is lost and nothing counts twice."""
 
-import contextlib
 import os
 import signal
-import sqlite3
-from pathlib import Path
 
 import redis
 
 from rapid.job_queue.models import EventKind
 from rapid.stores.results.models import DetectorState
 from tests.support.night import make_plan, take_all
+from tests.support.system.freezing import freeze_role
 from tests.support.system.small_installation import start_roles
-from tests.support.waiting import TIMEOUT_S, wait_until
+from tests.support.waiting import wait_until
 
 SCIENCE = [{"kind": "science", "n": 1, "physical_filter": "r_57"}]
 
@@ -48,12 +46,7 @@ def test_a_frozen_workers_late_completion_does_not_count(roles):
     (exposure_id,) = take_all(make_plan(SCIENCE), roles.raws)
     roles.wait_for(lambda seen: seen.kind is EventKind.JOB_STARTED)
     frozen = roles.processes["worker-0"]
-    # Frozen in the middle of a write, it would keep SQLite's only lock from the other worker.
-    with contextlib.closing(sqlite3.connect(roles.folder / "data/results.sqlite", timeout=TIMEOUT_S)) as writer:
-        writer.execute("BEGIN IMMEDIATE")
-        os.killpg(frozen.pid, signal.SIGSTOP)
-        threads = Path(f"/proc/{frozen.pid}/task")
-        wait_until(lambda: all("\tT (stopped)" in (thread / "status").read_text() for thread in threads.iterdir()))
+    freeze_role(frozen.pid, roles.folder / "data")
     roles.start("worker", "worker-1")
     assert roles.wait_for_summary(exposure_id).data["is_complete"]
     before = roles.job_queue.status().counters
