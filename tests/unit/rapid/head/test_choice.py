@@ -69,6 +69,14 @@ async def test_detectors_outside_the_pattern_are_left_for_later_with_the_reason(
     assert set(choice.backlog_reasons.values()) == {"not in pattern R22"}
 
 
+async def test_other_exclusions_replace_those_of_a_choice():
+    first = await choose(make_chooser(Control(pattern="R22")), info(), excluded={94: "noisy"})
+    choice = first.with_exclusions({90: "dead", 0: "dead"})
+    assert choice.excluded == {90: "dead", 0: "dead"}
+    assert choice.selected == set(range(91, 99))
+    assert choice.backlog_reasons.keys() == first.backlog_reasons.keys() - {0}
+
+
 async def test_alternating_visits_take_turns_and_together_cover_the_focal_plane():
     selector = make_chooser(Control(pattern="ccd_checkerboard", visit_mode=VisitMode.ALTERNATING))
     first, second, third = [await choose(selector, info(n), at_s=34.0 * n) for n in (1, 2, 3)]
