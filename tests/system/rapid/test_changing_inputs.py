@@ -172,7 +172,10 @@ class History:
             }
 
     def check(self) -> None:
-        """Wait until all results have the present data. Those of other code must say so, and no job may have run twice."""
+        """Wait until all results have the present data. Those of other code must say so.
+
+        No job may have run twice with the same inputs, unless the raws of its exposure have just been corrected.
+        """
         wanted = self._list_wanted()
 
         def list_inputs() -> dict[tuple[int, int], str]:
