@@ -33,6 +33,7 @@ def page(open_page, stage, url):
 
 
 def test_a_final_verdict_is_shown_at_every_moment_while_exposures_come_too_fast(page, stage):
+    expect(page.locator("[data-tile=seeing] .value small")).to_have_text("″")  # It can follow the first verdict.
     page.evaluate(RECORD_STATES)
     for seq_num in (2, 4, 6):
         stage.post(seq_num)
